@@ -155,9 +155,10 @@ test-limits:
 test-guest:
 	$(GO) test -C internal/systemtest/guest -count=1 -parallel 3 -timeout 0 -v -guest $(GUEST)
 
-# The NEON kernels, in an emulator.
+# The NEON kernels, and the floats that sketches store, in an emulator.
 test-arm64:
 	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -vet=asmdecl -exec qemu-aarch64 ./internal/vector
+	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -short -exec qemu-aarch64 -run 'OnEveryProcessor|TestLog|TestTranscripts' ./engine/internal/sketch
 
 # Each Fuzz function, briefly. `.ci/fuzz 2m` looks for longer.
 test-fuzz:

@@ -118,7 +118,7 @@ func (r *loadRunner) build(ctx context.Context) error {
 	for _, step := range []struct {
 		commands    []string
 		keys, items int
-	}{{d.PerItem, d.Keys, d.Items}, {d.PerKey, d.Keys, 1}, {d.Once, 1, 1}} {
+	}{{d.First, d.Keys, 1}, {d.PerItem, d.Keys, d.Items}, {d.PerKey, d.Keys, 1}, {d.Once, 1, 1}} {
 		for _, command := range step.commands {
 			op, err := Template(command, 1)
 			if err != nil {

@@ -197,6 +197,7 @@ type Command struct {
 	fullName  string // lower case; "config|get" for a subcommand
 	parent    *Command
 	family    string
+	module    string
 	simpleKey int // position of the only key of a command with exactly one, else 0
 	// plain and brief are what isPlain and isBrief report, and rules are the rules of the gate that apply.
 	plain, brief bool
@@ -384,6 +385,8 @@ type Family struct {
 	Name     string
 	Group    string
 	Commands []Command
+	// Module, if set, is the name of the module in which Redis has these commands.
+	Module string
 	// Portion is that of the commands that have none of their own.
 	Portion *shard.Portion
 	// Attach, if set, makes what the family keeps for one server; its commands
@@ -410,6 +413,9 @@ func (c *Command) Parent() *Command { return c.parent }
 
 // Family is the name of the family that declares the command.
 func (c *Command) Family() string { return c.family }
+
+// Module is the Module of that family.
+func (c *Command) Module() string { return c.module }
 
 // Arguments describes the arguments, as read from Syntax.
 func (c *Command) Arguments() []Argument { return c.docs }

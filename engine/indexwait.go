@@ -10,8 +10,13 @@ import (
 // only as fast as they can be indexed, and a query never finds much left to do. Reads and other writes go on. Safe for concurrent use.
 type indexWait struct{ waitingWriters }
 
-// makesNoDocuments has the groups of commands that store only other types than hashes and JSON. Immutable.
-var makesNoDocuments = []string{"string", "bitmap", "hyperloglog", "list", "set", "sorted-set", "geo", "stream"}
+// groupsWithoutDocuments are the groups of Redis' own commands that store only other types than hashes and JSON. Immutable.
+var groupsWithoutDocuments = []string{"string", "bitmap", "hyperloglog", "list", "set", "sorted-set", "geo", "stream"}
+
+// makesNoDocuments reports whether a command stores only other types than hashes and JSON, as those of all modules but one do.
+func makesNoDocuments(c *Command) bool {
+	return c.module != "" && c.family != "json" || slices.Contains(groupsWithoutDocuments, c.Group)
+}
 
 // holds reports whether a command has to wait. If so, the session is resumed when the backlog of any index has become short.
 func (w *indexWait) holds(s *Session, c *Command, args [][]byte) bool {
@@ -36,7 +41,7 @@ func feedsBacklog(s *Session, c *Command, args [][]byte) bool {
 		if c.fullName == "select" {
 			database = indexes.AllDatabases
 		}
-		if !c.Is(Write) && c.Script == nil || slices.Contains(makesNoDocuments, c.Group) {
+		if !c.Is(Write) && c.Script == nil || makesNoDocuments(c) {
 			return false
 		}
 		positions := keys.find(c, args)

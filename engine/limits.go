@@ -159,6 +159,22 @@ func (l *limits) watchEncodings(e *Engine) {
 	f("stream-idmp-duration", func(o *shard.CollectionLimits, n int) { o.StreamIDMPSeconds = n })
 	f("stream-idmp-maxsize", func(o *shard.CollectionLimits, n int) { o.StreamIDMPSize = n })
 	f("hll-sparse-max-bytes", func(o *shard.CollectionLimits, n int) { o.HLLSparseBytes = n })
+	f("bf-initial-size", func(o *shard.CollectionLimits, n int) { o.BloomCapacity = n })
+	f("bf-expansion-factor", func(o *shard.CollectionLimits, n int) { o.BloomExpansion = n })
+	f("cf-initial-size", func(o *shard.CollectionLimits, n int) { o.CuckooCapacity = n })
+	f("cf-bucket-size", func(o *shard.CollectionLimits, n int) { o.CuckooBucketSize = n })
+	f("cf-max-iterations", func(o *shard.CollectionLimits, n int) { o.CuckooIterations = n })
+	f("cf-expansion-factor", func(o *shard.CollectionLimits, n int) { o.CuckooExpansion = n })
+	f("cf-max-expansions", func(o *shard.CollectionLimits, n int) { o.CuckooLayersMax = n })
+	setErrorRate := func(value string) (err error) {
+		o := e.Shards.Limits()
+		if o.BloomErrorRate, err = strconv.ParseFloat(value, 64); err == nil {
+			e.Shards.SetLimits(o)
+		}
+		return err
+	}
+	_ = setErrorRate(p.String("bf-error-rate")) // the configuration has checked the rate
+	p.OnChange("bf-error-rate", setErrorRate)
 }
 
 // encodingMax is the largest value of such a setting that makes a difference.

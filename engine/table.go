@@ -15,6 +15,7 @@ type Table struct {
 	commands []*Command // in the order of their names
 	all      []*Command // with subcommands, by id
 	byName   map[string]*Command
+	modules  []string
 	// slots is an open-addressed index over the names that fit 16 bytes, which
 	// are all that a client sends often.
 	slots [tableSlots]tableSlot
@@ -34,6 +35,9 @@ func NewTable(families ...Family) (*Table, error) {
 	t := &Table{byName: make(map[string]*Command)}
 	for f := range families {
 		family := &families[f]
+		if family.Module != "" && !slices.Contains(t.modules, family.Module) {
+			t.modules = append(t.modules, family.Module)
+		}
 		for i := range family.Commands {
 			row := family.Commands[i] // a copy: tables are shared between servers
 			c := &row
@@ -52,8 +56,11 @@ func NewTable(families ...Family) (*Table, error) {
 	return t, nil
 }
 
+// Modules returns the names of the families' modules, in the order of the families. The caller must not change them.
+func (t *Table) Modules() []string { return t.modules }
+
 func (t *Table) add(family *Family, c, parent *Command) error {
-	c.family = family.Name
+	c.family, c.module = family.Name, family.Module
 	c.parent = parent
 	if c.Portion == nil {
 		c.Portion = family.Portion

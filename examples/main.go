@@ -19,6 +19,7 @@ var examples = map[string]func(context.Context) error{
 	"leaderboard": onServer(leaderboard),
 	"ratelimit":   onServer(ratelimit),
 	"cache":       onServer(cache),
+	"events":      onServer(events),
 	"semantic":    onServer(semantic),
 	"chat":        onServer(chat),
 	"sites":       sites,

@@ -150,15 +150,15 @@ const errOversize resp.Error = "OOM the value would grow beyond half of max_memo
 
 // mayGrowTo reports whether the call may make a value so large. What a primary or a log brings cannot be refused.
 func (c *Call) mayGrowTo(valueBytes int) bool {
-	if c.set.disk.Load() == nil || !c.isRefusable() {
+	if c.set.disk.Load() == nil || !c.IsRefusable() {
 		return true
 	}
 	limit := c.set.limit.Load().Bytes
 	return limit == 0 || int64(valueBytes) <= accounts.CommandValues.Of(limit)
 }
 
-// isRefusable reports whether the call is a client's, and not that of a primary, a log or the server itself.
-func (c *Call) isRefusable() bool {
+// IsRefusable reports whether the call is a client's, and not that of a primary, a log or the server itself.
+func (c *Call) IsRefusable() bool {
 	return c.Client != nil && !c.Client.Primary && !c.Client.Exact && !c.Client.Loads
 }
 

@@ -54,7 +54,7 @@ type pagedReads struct {
 // mayRefuseReads reports whether the running command can be refused. What a primary or a log brings cannot. The call may
 // be nil.
 func (c *Call) mayRefuseReads() bool {
-	return c != nil && c.changes == 0 && c.isRefusable() && c.set.limit.Load().Bytes > 0
+	return c != nil && c.changes == 0 && c.IsRefusable() && c.set.limit.Load().Bytes > 0
 }
 
 // endPagedReads unpins what the command has read.

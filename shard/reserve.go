@@ -45,6 +45,33 @@ func (c *Call) Reserve(n int) error {
 	return c.reserveSystem(n)
 }
 
+// uncheckedGrowthBytes is the growth that ReserveGrowth leaves to the check of max_memory before each command.
+const uncheckedGrowthBytes = 64 << 10
+
+const errBeyondMaxMemory resp.Error = "OOM the value would not fit into max_memory"
+
+// ReserveGrowth is Reserve for a command whose arguments name a size. The command adds addedBytes to a value, which then has
+// valueBytes. A client is also refused a size that max_memory has no room for, so that a few bytes of request cannot evict all
+// keys, or overrun the limit.
+func (c *Call) ReserveGrowth(valueBytes, addedBytes int) error {
+	if !c.IsRefusable() {
+		return nil
+	}
+	if !c.mayGrowTo(valueBytes) {
+		return errOversize
+	}
+	if l := c.set.limit.Load(); l.MaxMemory > 0 && addedBytes > uncheckedGrowthBytes {
+		evicts := l.Bytes > 0
+		if int64(valueBytes) > l.MaxMemory || !evicts && c.set.Used()+int64(addedBytes) > l.MaxMemory {
+			return errBeyondMaxMemory
+		}
+	}
+	if err := c.OversizeRefusal(c.DB.Number, valueBytes); err != nil {
+		return err
+	}
+	return c.reserveSystem(addedBytes)
+}
+
 // reserveSystem is Reserve without regard to quotas.
 func (c *Call) reserveSystem(n int) error {
 	if c.Part || c.Client != nil && c.Client.Primary {

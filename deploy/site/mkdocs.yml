@@ -41,6 +41,7 @@ nav:
   - Coding:
       - Clients: clients.md
       - JSON: json.md
+      - Filters and sketches: sketches.md
       - Search: search.md
       - Streams: streams.md
       - Deleting by pattern: bulk-delete.md

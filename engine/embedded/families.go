@@ -1,6 +1,8 @@
 package embedded
 
 import (
+	"slices"
+
 	"hyperkv/engine"
 	"hyperkv/engine/bitmap"
 	"hyperkv/engine/connection"
@@ -10,6 +12,7 @@ import (
 	"hyperkv/engine/internal/bulkdel"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/internal/search"
+	_ "hyperkv/engine/internal/sketch" // declares its types
 	"hyperkv/engine/keys"
 	"hyperkv/engine/lists"
 	"hyperkv/engine/pubsub"
@@ -25,7 +28,7 @@ import (
 
 // Families are all commands of HyperKV.
 func Families() []engine.Family {
-	return append([]engine.Family{
+	return slices.Concat([]engine.Family{
 		strings.Family,
 		bitmap.Family,
 		lists.Family,
@@ -36,7 +39,6 @@ func Families() []engine.Family {
 		geo.Family,
 		keys.Family,
 		bulkdel.Family,
-		search.Family,
 		sorting.Family,
 		scripting.Family,
 		streams.Family,
@@ -45,5 +47,5 @@ func Families() []engine.Family {
 		server.Family,
 		connection.Family,
 		engine.Transactions,
-	}, datatype.Families()...)
+	}, datatype.Families(), []engine.Family{search.Family})
 }

@@ -331,6 +331,8 @@ func (s *site) show(key string) (shown string) {
 		shown = sorted(2, "HGETALL", key)
 	case "trietype0":
 		shown = s.showSuggestions(key)
+	case "MBbloom--", "MBbloomCF", "CMSk-TYPE", "TopK-TYPE", "TDIS-TYPE":
+		shown = s.showSketch(key)
 	case "zset":
 		shown = s.ask("ZRANGE", key, "0", "-1", "WITHSCORES")
 	case "list":

@@ -162,7 +162,7 @@ func commandList(c *engine.Context) error {
 		return resp.ErrSyntax
 	case resp.WordIs(c.Args[3], "MODULE"):
 		module := builtin.Named(c.Engine, string(c.Args[4]))
-		keep = func(command *engine.Command) bool { return module != nil && command.Family() == module.Family }
+		keep = func(command *engine.Command) bool { return module != "" && command.Module() == module }
 	case resp.WordIs(c.Args[3], "ACLCAT"):
 		category := strings.ToLower(string(c.Args[4]))
 		keep = func(command *engine.Command) bool { return slices.Contains(command.ACLCategories(), category) }

@@ -116,6 +116,9 @@ func configSetLevel(e *engine.Engine, args [][]byte) int {
 		name := string(args[i])
 		if e.Params.SharesNewer(config.Pair{Name: name, Value: string(args[i+1])}) {
 			level = max(level, topology.SecondLevel)
+			if config.IsOfFilters(name) {
+				level = topology.SixthLevel
+			}
 		}
 		if config.Lookup(name) == config.Lookup("auth_password") { // which shares the default user, with the rules of this node's files
 			level = max(level, engine.UserLevel(e.Accounts.Default().User()))

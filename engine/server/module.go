@@ -46,7 +46,7 @@ func moduleLoad(c *engine.Context) error {
 
 // MODULE UNLOAD name
 func moduleUnload(c *engine.Context) error {
-	if builtin.Named(c.Engine, string(c.Args[2])) != nil {
+	if builtin.Named(c.Engine, string(c.Args[2])) != "" {
 		return resp.Error("ERR Error unloading module: the module exports one or more module-side data types, can't unload")
 	}
 	return resp.Error("ERR Error unloading module: no such module with that name")

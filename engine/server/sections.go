@@ -418,8 +418,8 @@ func (r *report) cpu() {
 }
 
 func (r *report) modules() {
-	for _, m := range builtin.Modules(r.e) {
-		r.text("module", "name="+m.Name+",ver="+strconv.Itoa(m.Version)+",api=1,filters=0,usedby=[],using=[],options=[]")
+	for _, name := range r.e.Table.Modules() {
+		r.text("module", "name="+name+",ver="+strconv.Itoa(builtin.Version)+",api=1,filters=0,usedby=[],using=[],options=[]")
 	}
 }
 

@@ -39,7 +39,7 @@ var tenantCommands = []struct {
 	{"frees memory", `del delex delifeq getdel hdel hgetdel hpersist lmpop lpop lrem ltrim persist rpop spersist spop srem unlink xack xackdel
 		xdel xdelex xgroup|delconsumer xgroup|destroy xtrim zmpop zpopmax zpopmin zrem zremrangebylex zremrangebyrank zremrangebyscore
 		discard unwatch unsubscribe punsubscribe sunsubscribe memory|purge json.arrpop json.arrtrim json.clear json.del json.forget json.toggle
-		ft.aliasdel ft._aliasdelifx ft.del ft.dictdel ft.sugdel`, nil},
+		ft.aliasdel ft._aliasdelifx ft.del ft.dictdel ft.sugdel cf.del cf.compact`, nil},
 	{"adds a fixed size to a key or member, once, which counts", `expire expireat getex hexpire hexpireat hgetex hpexpire hpexpireat pexpire
 		pexpireat sexpire sexpireat spexpire spexpireat xcfgset xgroup|setid json.numincrby json.nummultby json.numpowby`, nil},
 	{"only about its connection", `acl|whoami asking auth client|capa client|getname client|getredir client|id client|import-source client|info

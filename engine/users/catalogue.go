@@ -6,7 +6,7 @@ import "strings"
 var Categories = []string{
 	"keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "array", "bitmap", "hyperloglog", "geo",
 	"stream", "pubsub", "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting", "json",
-	"search",
+	"search", "bloom", "cuckoo", "cms", "topk", "tdigest",
 }
 
 // A CategorySet has a bit for each of the Categories, in their order.

@@ -67,7 +67,7 @@ var allowed = []struct {
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
 	{"engine/server", []string{"engine/internal/builtin", "engine/internal/indexes", "engine/internal/clusternode", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine/embedded", []string{"engine/internal/bulkdel", "engine/internal/search", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
+	{"engine/embedded", []string{"engine/internal/sketch", "engine/internal/bulkdel", "engine/internal/search", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"internal/clock", "internal/accounts", "internal/rdb", "engine/internal/keyless", "engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
@@ -86,6 +86,7 @@ var allowed = []struct {
 	// Each type of value, declared once for files, digests and sites.
 	{"engine/internal/datatype", []string{"engine/internal/suggest", "engine/internal/json", "engine/internal/json/document", "engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
 	{"engine/internal/datatype/datatypetest", nil},
+	{"engine/internal/sketch", []string{"engine/internal/datatype", "engine", "shard", "shard/ledger", "shard/object", "resp", "internal/murmur", "internal/rdb", "internal/topology"}},
 	{"engine/internal/suggest", []string{"engine", "shard", "shard/object", "resp", "internal/longcopy", "internal/search/ranking", "internal/search/trierdb"}},
 	{"engine/internal/json", []string{"engine", "shard", "shard/object", "resp", "engine/internal/json/*", "internal/json/packed"}},
 	{"engine/internal/json/jsonpath", []string{"engine/internal/json/document", "internal/json/packed"}},
@@ -160,7 +161,8 @@ var allowed = []struct {
 	{"resp", []string{"internal/invariant", "internal/longcopy"}},
 
 	// What everybody may import imports nothing of ours.
-	{"internal/cardinality", nil},
+	{"internal/cardinality", []string{"internal/murmur"}},
+	{"internal/murmur", nil},
 	{"internal/accounts", []string{"internal/quantity"}},
 	{"internal/cgroup", nil},
 	{"internal/backoff", nil},

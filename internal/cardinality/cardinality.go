@@ -3,9 +3,10 @@
 package cardinality
 
 import (
-	"encoding/binary"
 	"math"
 	"math/bits"
+
+	"hyperkv/internal/murmur"
 )
 
 const (
@@ -24,33 +25,9 @@ const hashSeed = 0xadc83b19
 // gives it: the place of the lowest bit set, counted from 1, in what the number
 // of the register leaves of the hash.
 func Place(element []byte) (register int, value uint8) {
-	hash := murmur64A(element, hashSeed)
+	hash := murmur.Hash64(element, hashSeed)
 	rest := hash>>registerBits | 1<<(64-registerBits)
 	return int(hash % Registers), uint8(1 + bits.TrailingZeros64(rest))
-}
-
-// murmur64A is MurmurHash2 in its version for 64-bit machines.
-func murmur64A(b []byte, seed uint64) uint64 {
-	const (
-		m = 0xc6a4a7935bd1e995
-		r = 47
-	)
-	h := seed ^ uint64(len(b))*m
-	for ; len(b) >= 8; b = b[8:] {
-		k := binary.LittleEndian.Uint64(b) * m
-		k ^= k >> r
-		h = (h ^ k*m) * m
-	}
-	if len(b) > 0 {
-		var tail uint64
-		for i, c := range b {
-			tail |= uint64(c) << (8 * i)
-		}
-		h = (h ^ tail) * m
-	}
-	h ^= h >> r
-	h *= m
-	return h ^ h>>r
 }
 
 // A Histogram counts the registers that hold each value.

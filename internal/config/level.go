@@ -19,6 +19,16 @@ var newerSettings = strings.Fields(`
 	min_string_size_avoid_copy_reply min_string_size_avoid_copy_reply_threaded rdma_bind rdma_port repl_rdb_channel
 	replica_full_sync_buffer_limit slot_migration_max_failover_repl_bytes vset_force_single_threaded_execution`)
 
+// filterSettings are the settings that a cluster shares and that came with the filters.
+var filterSettings = strings.Fields(`
+	bf_error_rate bf_initial_size bf_expansion_factor cf_initial_size cf_bucket_size cf_max_iterations cf_expansion_factor cf_max_expansions`)
+
+// IsOfFilters reports whether a setting came with the filters, so that a release without them cannot read the setting.
+func IsOfFilters(name string) bool {
+	k := Lookup(name)
+	return k != nil && slices.Contains(filterSettings, k.Name)
+}
+
 // newerWords are the words that the first release refuses in the values of settings that it has.
 var newerWords = map[string][]string{
 	"eviction_policy":            {"allkeys-lrm", "volatile-lrm"},
@@ -49,6 +59,6 @@ func (p *Params) SharesNewer(pair Pair) bool {
 	case k.Name == "notify_keyspace_events":
 		return strings.ContainsAny(v.text, newerEventLetters)
 	}
-	return slices.Contains(newerSettings, k.Name) ||
+	return slices.Contains(newerSettings, k.Name) || IsOfFilters(k.Name) ||
 		slices.ContainsFunc(strings.Fields(v.text), func(word string) bool { return slices.Contains(newerWords[k.Name], word) })
 }

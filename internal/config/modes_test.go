@@ -50,6 +50,8 @@ var declared = []struct {
 		hash_max_listpack_entries hash_max_listpack_value list_max_listpack_size set_max_intset_entries set_max_listpack_entries
 		set_max_listpack_value zset_max_listpack_entries zset_max_listpack_value stream_node_max_entries stream_node_max_bytes
 		stream_idmp_duration stream_idmp_maxsize
+		bf_error_rate bf_initial_size bf_expansion_factor
+		cf_initial_size cf_bucket_size cf_max_iterations cf_expansion_factor cf_max_expansions
 		hll_sparse_max_bytes lazyfree_lazy_server_del
 		repl_timeout repl_diskless_sync repl_diskless_sync_delay repl_diskless_sync_max_replicas
 		repl_backlog_size repl_backlog_ttl repl_ping_replica_period`},

@@ -93,6 +93,16 @@ func redisKeys() []Key {
 	num("stream-idmp-maxsize", "100", 1, maxInt, "Idempotent IDs that a stream remembers per producer, unless XCFGSET sets another number. Above 10000 counts as 10000.", types, acts)
 	mem("hll-sparse-max-bytes", "3000", 0, max64, "Maximum size of a sparse HyperLogLog.", types, acts)
 
+	// Filters.
+	checked("bf-error-rate", "0.01", checkErrorRate, "Error rate of a Bloom filter whose command names none. Above 0.25 counts as 0.25.", types, acts)
+	num("bf-initial-size", "100", 1, 1<<30, "Capacity of a Bloom filter whose command names none.", types, acts)
+	num("bf-expansion-factor", "2", 0, 1<<15, "Factor by which each layer of a Bloom filter is larger than the last, unless its command names one. With 0 the filter does not grow.", types, acts)
+	num("cf-initial-size", "1024", 4, 1<<30, "Capacity of a cuckoo filter whose command names none. At least twice cf_bucket_size.", types, acts)
+	num("cf-bucket-size", "2", 1, 255, "Items per bucket of a cuckoo filter whose command names no number.", types, acts)
+	num("cf-max-iterations", "20", 1, 65535, "Items that a cuckoo filter moves for a new one before it grows, unless its command names a number.", types, acts)
+	num("cf-expansion-factor", "1", 0, 1<<15, "Factor by which each layer of a cuckoo filter is larger than the last, unless its command names one. With 0 the filter does not grow.", types, acts)
+	num("cf-max-expansions", "32", 1, 1<<16, "Number of layers at which a cuckoo filter refuses new items.", types, acts)
+
 	// Memory and time.
 	add("hz", "10", integer{max: maxInt, clampMin: 1, clampMax: 500}, "Background tasks per second in Redis. Reported by INFO.")
 	flag("dynamic-hz", "yes", "Adapt hz to the number of clients.")

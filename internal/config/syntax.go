@@ -322,6 +322,14 @@ func (fraction) parse(in input) (value, error) {
 	return value{strconv.FormatFloat(float64(millionths)/1e6, 'f', -1, 64), millionths}, nil
 }
 
+// checkErrorRate keeps every digit, where a fraction has only millionths.
+func checkErrorRate(text string) error {
+	if rate, err := strconv.ParseFloat(text, 64); err != nil || !(rate > 0 && rate < 1) {
+		return errors.New("argument must be a number above 0 and below 1")
+	}
+	return nil
+}
+
 // text is any string that passes check. Only a binary one may have NUL bytes.
 type text struct {
 	check  func(string) error

@@ -124,7 +124,8 @@ func (s *summer) StreamPending(p rdb.StreamPending) error {
 	return s.add('p', nil, s.group, consumer, p.ID.Ms, p.ID.Seq, uint64(p.Count))
 }
 
-// Module reads a JSON document, which has several formats, as a whole, and suggestions in any order. Any other value counts item by item.
+// Module reads a JSON document, which has several formats, as a whole, and suggestions in any order. Any other value counts item by item,
+// unless its type has Content.
 func (s *summer) Module(m *rdb.ModuleReader) error {
 	if m.Type == jsonrdb.RedisModule || m.Type == jsonrdb.PiecesModule {
 		document, err := jsonrdb.Read(nil, m)
@@ -139,6 +140,11 @@ func (s *summer) Module(m *rdb.ModuleReader) error {
 			text := OfString(one.Text)
 			_ = s.add('a', one.Payload, text[0], text[1], uint64(math.Float32bits(one.Score)))
 		})
+	}
+	if m.Type.Content != nil {
+		if err := m.Type.Content(m, func(part []byte) { s.position++; _ = s.add('i', part, s.position) }); err != nil {
+			return err
+		}
 	}
 	for item, ok := m.Next(); ok; item, ok = m.Next() {
 		s.position++

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -28,6 +29,11 @@ type ModuleType struct {
 	Version, OldestVersion, NewestVersion int
 	// Check reads all items of a value, and says what is wrong with them. A value that passes can be loaded.
 	Check func(m *ModuleReader) error
+	// Module is the name of the module that Redis needs for such values, and Values is what messages call them.
+	Module, Values string
+	// Content, if set, is Check that also shows the value in parts, which are the same whichever server has written the value. It is
+	// for a type whose items have more than that.
+	Content func(m *ModuleReader, visit func(part []byte)) error
 }
 
 const (
@@ -67,6 +73,11 @@ func ModuleNamed(name string) *ModuleType {
 		}
 	}
 	return nil
+}
+
+// Modules returns the registered types in the order of their names.
+func Modules() []*ModuleType {
+	return slices.SortedFunc(maps.Values(moduleTypes), func(a, b *ModuleType) int { return strings.Compare(a.Name, b.Name) })
 }
 
 // id is the identifier of version 0; ok is false if the name has none.

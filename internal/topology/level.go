@@ -20,7 +20,7 @@ const (
 	FourthLevel = 4
 	// FifthLevel has JSON documents and search indexes.
 	FifthLevel = 5
-	// SixthLevel has the suggestions, synonyms and dictionaries of search.
+	// SixthLevel has the suggestions, synonyms and dictionaries of search, and the filters and sketches with their settings.
 	SixthLevel = 6
 	// Level is the highest level that this version knows.
 	Level = SixthLevel

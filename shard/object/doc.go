@@ -13,6 +13,7 @@
 //	stream                                         stream       by ID, groups by name
 //	JSON          raw                              raw          by container, by name
 //	suggestions                                    raw          by folded text, blocks by position
+//	filters, sketches                              raw          by offset
 //
 //	root ──► node ──► node ──► leaf: item │ item │ item …
 //	           │        └────► leaf: item │ item …
@@ -92,6 +93,7 @@
 //
 //	details.go        tells an observer of each member that is about to change, with its old value
 //	dictdeadlines.go  the order in which the members of a set or the fields of a hash expire
+//	blocks.go         an array of bytes, for types that are declared elsewhere
 //	sortedmap.go      items in the order of their keys, for types that are declared elsewhere
 //	setmerge.go       how SINTER, SUNION and SDIFF walk sets
 //	path.go           prefetching the nodes on the way to a member, before commands run

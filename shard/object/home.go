@@ -50,6 +50,13 @@ type Limits struct {
 	// StreamIDMPSeconds and StreamIDMPSize are the IdempotencyLimits of a stream that has none of its own.
 	StreamIDMPSeconds, StreamIDMPSize int
 	HLLSparseBytes                    int
+	// The others are the parameters of a filter that a command creates without naming them.
+	BloomErrorRate                     float64
+	BloomCapacity, BloomExpansion      int
+	CuckooCapacity, CuckooExpansion    int
+	CuckooBucketSize, CuckooIterations int
+	// CuckooLayersMax is the number of layers at which a cuckoo filter takes no more items.
+	CuckooLayersMax int
 }
 
 // DefaultLimits are Redis' defaults.
@@ -61,6 +68,8 @@ var DefaultLimits = Limits{
 	StreamNodeBytes:  4096, StreamNodeEntries: 100,
 	StreamIDMPSeconds: 100, StreamIDMPSize: 100,
 	HLLSparseBytes: 3000,
+	BloomErrorRate: 0.01, BloomCapacity: 100, BloomExpansion: 2,
+	CuckooCapacity: 1024, CuckooExpansion: 1, CuckooBucketSize: 2, CuckooIterations: 20, CuckooLayersMax: 32,
 }
 
 // packedBytesMax bounds the root of a packed collection whatever the limits say.

@@ -3,7 +3,7 @@ package object
 // A Type is what kind of value a key holds.
 type Type uint8
 
-// The numbers are part of the record format; at most 16. Each type has a row in layout.go.
+// The numbers are part of the record format; at most 16. Each type has a Layout.
 const (
 	None Type = iota // no such key
 	String
@@ -14,6 +14,11 @@ const (
 	Stream
 	JSON
 	Suggestions
+	Bloom // the layouts from here on are those of package engine/internal/sketch
+	Cuckoo
+	CountMin
+	TopK
+	TDigest
 )
 
 // String returns the name that TYPE answers.

@@ -61,8 +61,8 @@ type Dataset struct {
 	ValueBytes  int // of __data__; 0 is 32
 	// SpreadBytes is by how much a value may be shorter or longer.
 	SpreadBytes int
-	// The commands that build it, in this order.
-	PerItem, PerKey, Once []string
+	// The commands that build it, in this order. First is run for each key.
+	First, PerItem, PerKey, Once []string
 }
 
 // Dump stands for what the server under load answers to DUMP FirstKey.
@@ -91,7 +91,7 @@ func All() []Load {
 	return slices.Concat(mainPaths(), stringLoads().of("strings"), bitmapLoads().of("bitmaps"), hyperLogLogLoads().of("HyperLogLogs"),
 		hashLoads().of("hashes"), listLoads().of("lists"), setLoads().of("sets"), sortedSetLoads().of("sorted sets"), geoLoads().of("geo"),
 		streamLoads().of("streams"), jsonLoads().of("JSON"), searchLoads().of("search"), suggestionLoads().of("suggestions"),
-		keyLoads().of("keys"), serverLoads().of("server"))
+		sketchLoads().of("filters and sketches"), keyLoads().of("keys"), serverLoads().of("server"))
 }
 
 // collections returns a Dataset of collections of a type, which a command fills item by item.

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"time"
 
 	"hyperkv/engine"
@@ -59,18 +61,20 @@ func Export(ctx context.Context, o ExportOptions) error {
 	}
 	err := writeWhole(o.Output, o.Stdout, func(out io.Writer) error {
 		indexes := &spotter{Writer: out, mark: []byte(rdb.IndexMark)}
-		spotters, first := map[*moduleKind]*spotter{}, indexes
-		for _, kind := range moduleKinds {
-			first = &spotter{Writer: first, mark: kind.mark()}
-			spotters[kind] = first
+		spotters, first := map[*rdb.ModuleType]*spotter{}, indexes
+		for _, t := range rdb.Modules() {
+			first = &spotter{Writer: first, mark: markOf(t)}
+			spotters[t] = first
 		}
 		err := o.reportUnsupported(r, o.export(ctx, source, first, r))
 		if err == nil && indexes.spotted {
 			r.note("the data has search indexes, which only HyperKV reads from this file: Redis and Valkey leave them out; --format resp has their FT.CREATE commands")
 		}
-		for _, kind := range moduleKinds {
-			if err == nil && spotters[kind].spotted && !o.leavesOut(kind) {
-				r.note("the data has %s, which %s; %s leaves them out", kind.values, kind.loadedBy, kind.flag)
+		noted := map[string]bool{} // a data type may have several module types
+		for _, t := range rdb.Modules() {
+			if err == nil && spotters[t].spotted && !o.leavesOut(t) && !noted[t.Values] {
+				noted[t.Values] = true
+				r.note("%s", moduleNote(t))
 			}
 		}
 		return err
@@ -105,17 +109,15 @@ func (o *ExportOptions) export(ctx context.Context, source migrate.Source, out i
 		return fmt.Errorf("the format %q is unknown", o.Format)
 	}
 	t = r.count(r.withoutAnnexes(t))
-	leftOut := map[*moduleKind]int{}
+	leftOut := map[string]int{}
 	if filters {
 		t = &modulelessTarget{Target: t, options: o, leftOut: leftOut}
 	}
 	if err := source.Copy(ctx, t); err != nil {
 		return err
 	}
-	for _, kind := range moduleKinds {
-		if leftOut[kind] > 0 {
-			r.leftOut(fmt.Sprintf("%d %s", leftOut[kind], kind.values))
-		}
+	for _, values := range slices.Sorted(maps.Keys(leftOut)) {
+		r.leftOut(fmt.Sprintf("%d %s", leftOut[values], values))
 	}
 	return t.End()
 }

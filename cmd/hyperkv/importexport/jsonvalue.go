@@ -3,6 +3,7 @@ package importexport
 import (
 	"errors"
 	"fmt"
+	"strings"
 
 	"hyperkv/internal/rdb"
 	"hyperkv/shard/object"
@@ -41,7 +42,7 @@ func (e *valueEncoder) encodeValue(kind string, text []byte) (form rdb.Type, raw
 	default:
 		var value jsonModule
 		if module := rdb.ModuleNamed(kind); module == nil {
-			err = fmt.Errorf("the type %.32q is none of string, list, set, zset, hash, stream, ReJSON-RL, trietype0", kind)
+			err = fmt.Errorf("the type %.32q is none of %s", kind, typeNames())
 		} else if form, err = rdb.TypeModule2, decodeStrictly(text, &value); err == nil {
 			err = value.write(e.w, *module)
 		}
@@ -54,6 +55,14 @@ func (e *valueEncoder) encodeValue(kind string, text []byte) (form rdb.Type, raw
 		return form, nil, nil
 	}
 	return form, raw, e.checker.Check(rdb.RawPayload(form, raw))
+}
+
+func typeNames() string {
+	var names []string
+	for _, t := range object.Types() {
+		names = append(names, t.String())
+	}
+	return strings.Join(names, ", ")
 }
 
 func decodeAnd[V any](text []byte, write func(V) rdb.Type) (rdb.Type, error) {

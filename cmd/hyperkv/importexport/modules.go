@@ -2,65 +2,56 @@ package importexport
 
 import (
 	"bytes"
+	"fmt"
 	"io"
-	"slices"
 
 	"hyperkv/internal/json/jsonrdb"
 	"hyperkv/internal/rdb"
-	"hyperkv/internal/search/trierdb"
 	"hyperkv/migrate"
 )
 
 // A Redis refuses a file that has a value of a module which it lacks. So an export says that it has such values, or leaves them out.
 
-// A moduleKind is one data type that Redis has as a module.
-type moduleKind struct {
-	// The first of the types is Redis' own.
-	types []*rdb.ModuleType
-	// values, loadedBy and flag are the words of messages.
-	values, loadedBy, flag string
+// isDocument reports whether the values of a module type are JSON documents, which have an option of their own.
+func isDocument(t *rdb.ModuleType) bool { return t.Module == jsonrdb.RedisModule.Module }
+
+func (o *ExportOptions) leavesOut(t *rdb.ModuleType) bool {
+	return o.WithoutModules || o.WithoutJSON && isDocument(t)
 }
 
-var (
-	documentKind = &moduleKind{[]*rdb.ModuleType{jsonrdb.RedisModule, jsonrdb.PiecesModule},
-		"JSON documents", "Redis and Valkey load only with their JSON module", "--without-json"}
-	moduleKinds = []*moduleKind{documentKind,
-		{[]*rdb.ModuleType{trierdb.Module}, "suggestion dictionaries", "only Redis with its search module loads", "--without-modules"},
+// moduleNote tells who loads the values of a module type.
+func moduleNote(t *rdb.ModuleType) string {
+	if isDocument(t) {
+		return "the data has JSON documents, which Redis and Valkey load only with their JSON module; --without-json leaves them out"
 	}
-)
-
-func (o *ExportOptions) leavesOut(kind *moduleKind) bool {
-	return o.WithoutModules || o.WithoutJSON && kind == documentKind
+	return fmt.Sprintf("the data has %s, which only Redis with its %s module loads; --without-modules leaves them out", t.Values, t.Module)
 }
 
 // A modulelessTarget leaves out the values that the options exclude, and counts them.
 type modulelessTarget struct {
 	migrate.Target
 	options *ExportOptions
-	leftOut map[*moduleKind]int
+	leftOut map[string]int // by rdb.ModuleType.Values
 }
 
 // Key implements migrate.Target.
 func (t *modulelessTarget) Key(k *rdb.Key, raw []byte) error {
-	m := rdb.RawPayload(k.Type, raw).Module()
-	for _, kind := range moduleKinds {
-		if slices.Contains(kind.types, m) && t.options.leavesOut(kind) {
-			t.leftOut[kind]++
-			return nil
-		}
+	if m := rdb.RawPayload(k.Type, raw).Module(); m != nil && t.options.leavesOut(m) {
+		t.leftOut[m.Values]++
+		return nil
 	}
 	return t.Target.Key(k, raw)
 }
 
-// mark is how a value of the kind begins in every version, in an RDB file and in a payload of RESTORE.
-func (kind *moduleKind) mark() []byte {
+// markOf is how a value of a module type begins in every version, in an RDB file and in a payload of RESTORE.
+func markOf(t *rdb.ModuleType) []byte {
 	w := rdb.NewPlainWriter(rdb.Version)
-	w.Module(kind.types[0])
+	w.Module(t)
 	id := w.Take(nil)[1:] // without the type, which stands before the key
 	return id[:len(id)-2] // and without the version
 }
 
-// A spotter looks for the mark of a moduleKind, or of indexes, in an output, which some sources write without showing their keys.
+// A spotter looks for the mark of a module type, or of indexes, in an output, which some sources write without showing their keys.
 // A string that holds the DUMP of such a value is taken for one.
 type spotter struct {
 	io.Writer

@@ -1,56 +1,34 @@
 package builtin
 
 import (
+	"slices"
 	"strings"
 
 	"hyperkv/engine"
 	"hyperkv/resp"
 )
 
-// A Module is what Redis calls a family of commands. Immutable.
-type Module struct {
-	Name    string
-	Version int
-	Family  string
-	// command is one of the family's commands. A server without that command lacks the module.
-	command []byte
-}
+// Version is that of every module: the one that came with Redis 8.0.
+const Version = 80000
 
-var modules = []*Module{
-	{Name: "ReJSON", Version: 80000, Family: "json", command: []byte("JSON.SET")},
-	{Name: "search", Version: 80000, Family: "search", command: []byte("FT.SEARCH")},
-}
-
-// Modules returns the modules whose commands a server has.
-func Modules(e *engine.Engine) (present []*Module) {
-	for _, m := range modules {
-		if e.Table.Lookup(m.command) != nil {
-			present = append(present, m)
-		}
+// Named returns the name of the server's module that has a name in any case, or "".
+func Named(e *engine.Engine, name string) string {
+	modules := e.Table.Modules()
+	if i := slices.IndexFunc(modules, func(module string) bool { return strings.EqualFold(module, name) }); i >= 0 {
+		return modules[i]
 	}
-	return present
-}
-
-// Named returns the server's module with a name in any case, or nil.
-func Named(e *engine.Engine, name string) *Module {
-	for _, m := range Modules(e) {
-		if strings.EqualFold(m.Name, name) {
-			return m
-		}
-	}
-	return nil
+	return ""
 }
 
 // Reply writes the server's modules as MODULE LIST and HELLO have them.
 func Reply(w *resp.Writer, e *engine.Engine) error {
-	present := Modules(e)
-	w.Array(len(present))
-	for _, m := range present {
+	w.Array(len(e.Table.Modules()))
+	for _, name := range e.Table.Modules() {
 		w.Map(4)
 		w.BulkString("name")
-		w.BulkString(m.Name)
+		w.BulkString(name)
 		w.BulkString("ver")
-		w.Int(int64(m.Version))
+		w.Int(Version)
 		w.BulkString("path")
 		w.BulkString("")
 		w.BulkString("args")

@@ -99,6 +99,7 @@ func (t *Type) check() error {
 	need("a layout in package object", t.ID.Layout() != nil)
 	need("Kind", t.Kind != rdb.Unknown)
 	need("Modules", t.Kind != rdb.Module || len(t.Modules) > 0)
+	need("Module and Values of each module type", !slices.ContainsFunc(t.Modules, func(m *rdb.ModuleType) bool { return m.Module == "" || m.Values == "" }))
 	need("Save", t.Save != nil)
 	need("Loader", t.Loader != nil)
 	need("Digest", t.Digest != nil)
@@ -109,6 +110,7 @@ func (t *Type) check() error {
 	need("Members.Get", m.Get != nil || !collection)
 	need("Members.Each", m.Each != nil || !collection)
 	need("Members.Apply", m.Apply != nil)
+	need("a Monotonic first kind of members", m.ShapeID == nil || len(m.Kinds) > 0 && m.Kinds[0].Monotonic)
 	for i, kind := range m.Kinds {
 		need("MemberKind.Tag", kind.Tag != 0)
 		need("MemberKind.Name", kind.Name != "")

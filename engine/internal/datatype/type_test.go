@@ -34,7 +34,7 @@ func TestTypeWithAPartMissingDoesNotStart(t *testing.T) {
 	f := func(spoil func(*Type), want string) {
 		t.Helper()
 		typ := *Of(object.Hash)
-		typ.ID, typ.Kind, typ.Modules = unregistered, rdb.Module, []*rdb.ModuleType{{Name: "unchecked"}}
+		typ.ID, typ.Kind, typ.Modules = unregistered, rdb.Module, []*rdb.ModuleType{{Name: "unchecked", Module: "m", Values: "values"}}
 		typ.Members.Kinds = []MemberKind{{Tag: '?', Name: "field", Rule: ledger.Latest}}
 		if err := typ.check(); err != nil {
 			t.Fatalf("a complete type: %v", err)
@@ -45,6 +45,8 @@ func TestTypeWithAPartMissingDoesNotStart(t *testing.T) {
 	f(func(t *Type) { t.ID-- }, "a layout")
 	f(func(t *Type) { t.Kind = rdb.Unknown }, `"Kind"`)
 	f(func(t *Type) { t.Modules = nil }, `"Modules"`)
+	f(func(t *Type) { t.Modules[0].Values = "" }, "Module and Values")
+	f(func(t *Type) { t.Members.ShapeID = func(Value) ShapeID { return ShapeID{} } }, "Monotonic")
 	f(func(*Type) {}, "unchecked lacks Check")
 	f(func(t *Type) { t.Save = nil }, `"Save"`)
 	f(func(t *Type) { t.Loader = nil }, `"Loader"`)

@@ -14,7 +14,7 @@ const (
 var reads, updates = engine.OneKey("RO access"), engine.OneKey("RW access update")
 
 // Family is the table of the commands on JSON documents. Since names the version of Redis' JSON module.
-var Family = engine.Family{Name: "json", Commands: []engine.Command{{
+var Family = engine.Family{Name: "json", Module: "ReJSON", Commands: []engine.Command{{
 	Name: "JSON.SET", Arity: -4, Run: handler(set), Flags: grows, Keys: engine.OneKey("RW update"),
 	Summary: "Sets the values at a path, adds a member, or makes a document.",
 	Since:   "1.0.0", Complexity: perValue, Syntax: "key path value [condition(NX | XX)] [FPHA precision(BF16 | FP16 | FP32 | FP64)]",

@@ -21,7 +21,7 @@ const (
 var selected = engine.DatabaseSpec{Selected: true}
 
 // Family is the table of the commands of search. Since names the version of Redis' search module.
-var Family = engine.Family{Name: familyName, Attach: attach, Commands: slices.Concat([]engine.Command{{
+var Family = engine.Family{Name: familyName, Module: "search", Attach: attach, Commands: slices.Concat([]engine.Command{{
 	Name: "FT.CREATE", Arity: -3, Run: create, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
 	Shares: engine.Always, Level: levelOfIndex,
 	Summary: "Makes an index of hashes or JSON documents.",

@@ -15,7 +15,7 @@ import (
 
 // Family is the table of the commands on suggestions. Since names the version of Redis' search module.
 // As in Redis, they cause no keyspace events. No dictionary is left behind empty.
-var Family = engine.Family{Name: "search", Commands: []engine.Command{{
+var Family = engine.Family{Name: "search", Module: "search", Commands: []engine.Command{{
 	Name: "FT.SUGADD", Arity: -4, Run: add, Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("RW update"),
 	Summary: "Adds a suggestion to a dictionary, or changes its score or payload.",
 	Since:   "1.0.0", Complexity: "O(log N) with the number of suggestions", Syntax: "key string score:double [INCR] [PAYLOAD payload]",

@@ -21,9 +21,10 @@ const (
 
 var (
 	// RedisModule is the type of documents in RDB files. Redis and Valkey read the version that is written.
-	RedisModule = &rdb.ModuleType{Name: "ReJSON-RL", Version: versionText, OldestVersion: versionNodes, NewestVersion: versionCBOR}
+	RedisModule = &rdb.ModuleType{Name: "ReJSON-RL", Version: versionText, OldestVersion: versionNodes, NewestVersion: versionCBOR,
+		Module: "ReJSON", Values: "JSON documents"}
 	// PiecesModule is for a document whose text is longer than a text of an RDB file may be. Its items are the pieces of the text.
-	PiecesModule = &rdb.ModuleType{Name: "HyperJSON", Version: 1, OldestVersion: 1, NewestVersion: 1}
+	PiecesModule = &rdb.ModuleType{Name: "HyperJSON", Version: 1, OldestVersion: 1, NewestVersion: 1, Module: RedisModule.Module, Values: RedisModule.Values}
 )
 
 func init() {

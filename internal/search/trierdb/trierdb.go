@@ -18,6 +18,7 @@ const versionPayloads, versionDocuments = 1, 2
 
 // Module is the type of suggestion dictionaries in RDB files. Every Redis 8 reads the version that is written.
 var Module = &rdb.ModuleType{Name: "trietype0", Version: versionPayloads, NewestVersion: versionDocuments,
+	Module: "search", Values: "suggestion dictionaries",
 	Check: func(m *rdb.ModuleReader) error { return Read(m, func(Suggestion) {}) }}
 
 // Redis' limits of a text, and that of a payload which a file can hold.

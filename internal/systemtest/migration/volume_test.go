@@ -129,7 +129,7 @@ func TestWhichFilesOfAVolumeAreLoaded(t *testing.T) {
 	log := aofOf("SET k aof")
 	both := volume{"dump.rdb": dump, manifest: "file appendonly.aof.1.incr.aof seq 1 type i\n", incr: log}
 	document := "REDIS0011\x00\x01k\x01v\x07\x03doc\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x02{}\x00\xff" + strings.Repeat("\x00", 8)
-	module := strings.Replace(document, "\x45\xe2\x52\x38\xdf\x91\x2c\x03", "\x30\x16\xe5\xa2\x89\xbe\xf8\x04", 1) // a Bloom filter
+	module := strings.Replace(document, "\x45\xe2\x52\x38\xdf\x91\x2c\x03", "\x4d\x20\xc1\xf9\x36\x0f\x10\x06", 1) // a time series
 	for _, c := range []struct {
 		name           string
 		files          volume
@@ -156,7 +156,8 @@ func TestWhichFilesOfAVolumeAreLoaded(t *testing.T) {
 		{"damaged dump", volume{"dump.rdb": strings.Replace(dump, "value", "vAlue", 1)}, "", "", "checksum"},
 		{"JSON", volume{"dump.rdb": document, "appendonly.aof": document + aofOf("JSON.SET doc $.a 1")}, "", `"v"`, ""},
 		{"module type", volume{"dump.rdb": module}, "", "", `"doc"`},
-		{"module command", volume{"appendonly.aof": log + aofOf("BF.ADD seen a")}, "", "", "BF.ADD"},
+		{"Bloom filter", volume{"appendonly.aof": log + aofOf("BF.ADD seen a")}, "", `"aof"`, ""},
+		{"module command", volume{"appendonly.aof": log + aofOf("TS.ADD series 1 2")}, "", "", "TS.ADD"},
 		{"few databases", volume{"dump.rdb": dump}, "--databases 4", "", "(databases)"},
 		{"few databases, AOF", volume{"appendonly.aof": aofOf("SELECT 9") + log}, "--databases 4", "", "(databases)"},
 	} {

@@ -42,9 +42,9 @@ func TestInfoHasAllFieldsOfRedis(t *testing.T) {
 			t.Errorf("%s: %q, want %q", line, got, want)
 		}
 	}
-	if modules := testkit.Must(t, ours, "MODULE", "LIST").Elems; len(modules) != 2 || modules[0].Elems[1].Text() != "ReJSON" ||
-		modules[1].Elems[1].Text() != "search" {
-		t.Errorf("MODULE LIST has %v, want ReJSON and search", modules)
+	if modules := testkit.Must(t, ours, "MODULE", "LIST").Elems; len(modules) != 3 || modules[0].Elems[1].Text() != "ReJSON" ||
+		modules[1].Elems[1].Text() != "search" || modules[2].Elems[1].Text() != "bf" {
+		t.Errorf("MODULE LIST has %v, want ReJSON, search and bf", modules)
 	}
 }
 

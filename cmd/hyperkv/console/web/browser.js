@@ -3,7 +3,7 @@ import {post, profile, usableDatabase} from './api.js';
 import {deleteByPattern, followDeletion, forgetDeletion} from './bulkdelete.js';
 import {listedName, printedName, unescaped, utf8} from './bytes.js';
 import {$, amount, button, counted, duration, element, keptInTab, pages, say} from './dom.js';
-import {createKey} from './edits.js';
+import {createKey, types} from './edits.js';
 import {attempt, literalGlob, namesMeant, readSearch} from './typed.js';
 import {closeKey, openKey, typeBadge} from './value.js';
 
@@ -206,6 +206,7 @@ $('search').onsubmit = event => {
   event.preventDefault();
   search(Infinity, true);
 };
+$('type').append(...Object.entries(types).map(([value, {label}]) => Object.assign(element('option', '', label || value), {value})));
 $('database').onchange = $('type').onchange = () => search(unaskedKeysMax);
 $('stop').onclick = () => scanning.run ? stopScan() : scanning.scan();
 $('new-key').onclick = () => createKey(query.database);

@@ -6,7 +6,8 @@ import {$, checkbox, element, select} from './dom.js';
 import {bytesField, fileField, scoreField, ttlField, valueField} from './editor.js';
 
 // types has, for each type, what its length counts, its columns, and the labels of a new element's name and value.
-// The elements of a type without those labels cannot be edited.
+// The elements of a type without those labels cannot be edited. A type without a noun has no length.
+const summarized = label => ({label, columns: ['Property', 'Value']});
 export const types = {
   string: {noun: 'byte', added: ['', 'Value']},
   hash: {noun: 'field', columns: ['Field', 'Value'], added: ['Field', 'Value']},
@@ -16,6 +17,8 @@ export const types = {
   stream: {noun: 'entry', columns: ['ID', 'Fields'], added: ['Field', 'Value']},
   'ReJSON-RL': {label: 'JSON', noun: 'byte', added: ['', 'Document']},
   trietype0: {label: 'suggestions', noun: 'suggestion', columns: ['Best suggestions', 'Payload']},
+  'MBbloom--': summarized('Bloom'), MBbloomCF: summarized('cuckoo'), 'CMSk-TYPE': summarized('count-min'),
+  'TopK-TYPE': summarized('top-k'), 'TDIS-TYPE': summarized('t-digest'),
 };
 
 export const isDocument = key => key.type === 'ReJSON-RL';

@@ -76,7 +76,7 @@ function keyFacts(key) {
   const facts = {
     TTL: key.ttlMillis === null ? undefined : key.ttlMillis < 0 ? 'none' : duration(key.ttlMillis),
     Memory: key.bytes === null ? undefined : amount(key.bytes, 'bytes'),
-    Length: counted(key.length, types[key.type]?.noun || 'element'),
+    Length: types[key.type]?.noun && counted(key.length, types[key.type].noun),
     Encoding: key.encoding, Shard: key.shard, Slot: key.slot, Leader: key.leader, 'Merges as': key.merge?.type || undefined,
   };
   return element('dl', 'facts', ...Object.entries(facts).filter(([, value]) => value !== undefined)

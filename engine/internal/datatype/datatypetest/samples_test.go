@@ -23,6 +23,8 @@ type sample struct {
 	change []string
 	// nativeOnly reports whether the value has something that Redis' formats lose.
 	nativeOnly bool
+	// notAtSites reports whether a site refuses the commands of build and change.
+	notAtSites bool
 }
 
 const (
@@ -55,6 +57,15 @@ var (
 	changeDocument       = []string{"JSON.NUMINCRBY $ .n 2.5", "JSON.DEL $ .map.m1", "JSON.SET $ .map.new [7]", "JSON.ARRINSERT $ .list 1 true", "JSON.DEL $ $.floats"}
 	readSuggestions      = []string{`FT.SUGGET $ "" MAX 9999 WITHSCORES WITHPAYLOADS`, "FT.SUGGET $ s MAX 2", "FT.SUGGET $ s19 FUZZY"}
 	changeSuggestions    = []string{"FT.SUGADD $ s0 7777.5 INCR", "FT.SUGDEL $ s1", "FT.SUGADD $ New 3 PAYLOAD p", "FT.SUGADD $ s2 -1 PAYLOAD other"}
+	readBloom            = []string{"BF.MEXISTS $ i0 i1 new other", "BF.DEBUG $"}
+	changeBloom          = []string{"BF.ADD $ new", "BF.MADD $ a b c d e f"}
+	readCuckoo           = []string{"CF.MEXISTS $ i0 i1 new", "CF.DEBUG $"}
+	changeCuckoo         = []string{"CF.DEL $ i1", "CF.INSERT $ ITEMS new new new new new", "CF.COMPACT $"}
+	readCounts           = []string{"CMS.QUERY $ i0 i1 new", "CMS.INFO $"}
+	changeCounts         = []string{"CMS.INCRBY $ i0 7 new 1"}
+	readTop, changeTop   = []string{"TOPK.LIST $ WITHCOUNT"}, []string{"TOPK.INCRBY $ new 9000", "TOPK.ADD $ i1 a b c"}
+	readDigest           = []string{"TDIGEST.QUANTILE $ 0 0.3 0.99 1"}
+	changeDigest         = repeat(20, "TDIGEST.ADD $ -#.5")
 	readToys, changeToys = []string{"TOY.ALL $"}, []string{"TOY.SET $ 0 other", "TOY.DEL $ 1", "TOY.SET $ 77777 new"}
 )
 
@@ -100,6 +111,26 @@ var samples = []sample{
 		build: []string{"FT.SUGADD $ s0 0.1", `FT.SUGADD $ s1 inf PAYLOAD "\xff\x00"`, "FT.SUGADD $ Sé 2", "PEXPIREAT $" + far}},
 	{name: "large-suggestions", of: object.Suggestions, encoding: "raw", read: readSuggestions, change: changeSuggestions,
 		build: repeat(many, "FT.SUGADD $ s# # PAYLOAD #"+padding)},
+
+	{name: "small-bloom", of: object.Bloom, encoding: "raw", read: readBloom, change: changeBloom,
+		build: []string{"BF.INSERT $ CAPACITY 3 ITEMS i0 i1", "PEXPIREAT $" + far}},
+	{name: "large-bloom", of: object.Bloom, encoding: "raw", read: readBloom, change: changeBloom,
+		build: append([]string{"BF.RESERVE $ 1e-80 500 EXPANSION 2"}, repeat(many-2, "BF.ADD $ i#")...)},
+	{name: "small-cuckoo", of: object.Cuckoo, encoding: "raw", read: readCuckoo, change: changeCuckoo, notAtSites: true,
+		build: []string{"CF.RESERVE $ 4", "CF.INSERT $ ITEMS i0 i1"}},
+	{name: "large-cuckoo", of: object.Cuckoo, encoding: "raw", read: readCuckoo, change: changeCuckoo, notAtSites: true,
+		build: append([]string{"CF.RESERVE $ 90000 BUCKETSIZE 3"}, repeat(many, "CF.ADD $ i#")...)},
+	{name: "small-counts", of: object.CountMin, encoding: "raw", read: readCounts, change: changeCounts,
+		build: []string{"CMS.INITBYDIM $ 7 3", "CMS.INCRBY $ i0 1 i1 2"}},
+	{name: "large-counts", of: object.CountMin, encoding: "raw", read: readCounts, change: changeCounts,
+		build: append([]string{"CMS.INITBYDIM $ 9000 3"}, repeat(many, "CMS.INCRBY $ i# #")...)},
+	{name: "small-top", of: object.TopK, encoding: "raw", read: readTop, change: changeTop,
+		build: []string{"TOPK.RESERVE $ 4 3 1 0.9", `TOPK.ADD $ i0 i1 i1 "\xff\x00"`}},
+	{name: "large-top", of: object.TopK, encoding: "raw", read: readTop, change: changeTop,
+		build: append([]string{"TOPK.RESERVE $ 1000 2000 3 0.9"}, repeat(many, "TOPK.INCRBY $ i#"+padding+" #")...)},
+	{name: "empty-digest", of: object.TDigest, encoding: "raw", read: readDigest, change: changeDigest, build: []string{"TDIGEST.CREATE $ COMPRESSION 1"}},
+	{name: "large-digest", of: object.TDigest, encoding: "raw", read: readDigest, change: changeDigest, nativeOnly: true,
+		build: append([]string{"TDIGEST.CREATE $ COMPRESSION 750"}, repeat(many, "TDIGEST.ADD $ # #.1 #.2 #.3 #.4 #.5")...)},
 
 	{name: "small-toy", of: toyType, encoding: "raw", build: []string{"TOY.SET $ 1 one", "TOY.SET $ 0 \"\\xff\\x00\"", "TOY.SET $ 2 22", "PEXPIREAT $" + far},
 		read: readToys, change: changeToys},

@@ -55,6 +55,7 @@ func TestSuite(t *testing.T) {
 	t.Run("replica", testReplica)
 	t.Run("export of documents", testExportOfDocuments)
 	t.Run("export of suggestions", testExportOfSuggestions)
+	t.Run("export of sketches", testExportOfSketches)
 	t.Run("export", testExport)
 	t.Run("census", testCensus)
 }
@@ -299,12 +300,19 @@ func testSites(t *testing.T) {
 	}
 	a.awaitLevels()
 	b.awaitLevels()
-	eachSample(func(s *sample, key string) { a.run(key, s.build) })
-	eachSample(func(s *sample, key string) {
+	eachShared := func(f func(s *sample, key string)) {
+		eachSample(func(s *sample, key string) {
+			if !s.notAtSites {
+				f(s, key)
+			}
+		})
+	}
+	eachShared(func(s *sample, key string) { a.run(key, s.build) })
+	eachShared(func(s *sample, key string) {
 		await(b, s, expected[key].built)
 		b.run(key, s.change)
 	})
-	eachSample(func(s *sample, key string) { await(a, s, expected[key].changed) })
+	eachShared(func(s *sample, key string) { await(a, s, expected[key].changed) })
 
 	// While the sites are apart, both change one toy, and give another key two types.
 	a.must("CRDT.PAUSE", "2")
@@ -434,6 +442,22 @@ func testExportOfSuggestions(t *testing.T) {
 		testkit.Expect(t, to, want, "FT.SUGGET", "words", "w", "WITHSCORES", "WITHPAYLOADS")
 		testkit.Expect(t, to, `"1"`, "GET", "text")
 		to.stop()
+	}
+}
+
+func testExportOfSketches(t *testing.T) {
+	from := start(t)
+	from.run("seen", []string{"BF.ADD $ a"})
+	from.run("counts", []string{"CMS.INITBYDIM $ 2 2"})
+	for note, o := range map[string]importexport.ExportOptions{
+		"Bloom filters, which only Redis with its bf module loads; --without-modules": {Format: "rdb", WithoutJSON: true},
+		"left out: 1 count-min sketches":                                              {Format: "resp", WithoutModules: true},
+	} {
+		var messages strings.Builder
+		o.From, o.Output, o.Messages = migrate.Address{Host: from.address()}, filepath.Join(t.TempDir(), "export"), &messages
+		if err := importexport.Export(t.Context(), o); err != nil || !strings.Contains(messages.String(), note) {
+			t.Errorf("%v, and not %q in %s", err, note, &messages)
+		}
 	}
 }
 

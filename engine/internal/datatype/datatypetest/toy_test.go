@@ -56,7 +56,7 @@ func declareToy(id object.Type, prefix, name string, tag byte, level int) {
 		Name: name, TreeEncoding: object.Raw, Trees: toyTrees, SnapshotTrees: toyIndex, HeaderBytes: toyRootBytes - toyBytesAt,
 		Len: func(h object.Home, _ *object.Limits, _ int64) int { return toyOf(h, id).trees[toyFronts].Len() },
 	})
-	module := &rdb.ModuleType{Name: name, Version: 1, OldestVersion: 1, NewestVersion: 1,
+	module := &rdb.ModuleType{Name: name, Version: 1, OldestVersion: 1, NewestVersion: 1, Module: "toy", Values: "toys",
 		Check: func(m *rdb.ModuleReader) error { return readToy(m, func(uint64, []byte) {}) }}
 	datatype.Register(&datatype.Type{
 		ID: id, Kind: rdb.Module, Modules: []*rdb.ModuleType{module}, Level: level, Family: toyFamily(id, prefix),

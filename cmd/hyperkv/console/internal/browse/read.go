@@ -61,7 +61,7 @@ type Key struct {
 	Version Version `json:"version"`
 
 	// Rows are, by type: string [page]; hash [field, value]; list [index, element]; set [member]; zset [member, score];
-	// stream [ID, field, value, …]; JSON document [text]; suggestions [text, payload].
+	// stream [ID, field, value, …]; JSON document [text]; suggestions [text, payload]; a filter or sketch [name, number].
 	Rows [][]Cell `json:"rows"`
 	// Next is the cursor of the next page, empty after the last page.
 	Next string `json:"next"`
@@ -184,6 +184,9 @@ func (r *reader) describe() {
 func (r *reader) readPage() error {
 	if r.Type == documentType {
 		return r.documentPage()
+	}
+	if command, ok := summaries[r.Type]; ok {
+		return r.summaryPage(command)
 	}
 	kind, known := kinds[r.Type]
 	if !known {

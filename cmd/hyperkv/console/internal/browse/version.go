@@ -64,7 +64,10 @@ func (l leader) valueDigest(key, kind string, length int64) string {
 	case documentType:
 		return l.orderedDigest("JSON.GET", key)
 	}
-	return ""
+	if !measured {
+		return ""
+	}
+	return l.orderedDigest("DUMP", key)
 }
 
 // streamDigest covers the newest entries, and the names of the consumer groups. What the consumers have read is left out.

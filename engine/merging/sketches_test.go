@@ -1,0 +1,117 @@
+package merging
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	_ "hyperkv/engine/internal/sketch" // declares its types
+	"hyperkv/internal/topology"
+	"hyperkv/shard"
+)
+
+// showSketch has all of a value of package sketch.
+func (s *site) showSketch(key string) string {
+	return fmt.Sprintf("%s %x", s.ask("TYPE", key), shard.Hash([]byte(s.ask("DUMP", key))))
+}
+
+func TestSketchesMerge(t *testing.T) {
+	const everywhere = "; sync; 1 ASK; 2 ASK; 3 ASK"
+	for name, c := range map[string]struct{ shared, apart, ask string }{
+		"bits are united":        {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k c d; 3 BF.ADD k e", "BF.MEXISTS k a b c d e f → [t t t t t f]"},
+		"items add up":           {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k b c", "BF.CARD k → 4"},
+		"both create":            {"SET l v", "1 BF.ADD k a; 2 BF.RESERVE k 0.01 100; 2 BF.ADD k b", "BF.MEXISTS k a b → [t t]"},
+		"both grow":              {"BF.RESERVE k 0.0001 2", "1 BF.MADD k a b c; 2 BF.MADD k d e f g h i j", "BF.MEXISTS k a c d j z → [t t t t f]"},
+		"the later shape":        {"SET l v", "1 BF.ADD k a; 2 BF.INSERT k CAPACITY 9 ITEMS b", "BF.MEXISTS k a b → [f t]"},
+		"the last written":       {"SET l v", "1 BF.ADD k a; 2 BF.INSERT k CAPACITY 9 ITEMS b; 1 BF.ADD k c", "BF.MEXISTS k a b c → [t f t]"},
+		"an item beats DEL":      {"BF.INSERT k CAPACITY 100000 ITEMS a", "1 BF.ADD k b; 2 DEL k", "BF.MEXISTS k a b → [f t]"},
+		"a late layer beats DEL": {"BF.INSERT k CAPACITY 1 ERROR 0.0001 ITEMS a b c d", "1 BF.ADD k e; 2 DEL k", "BF.MEXISTS k a e → [f t]"},
+
+		"counts add up":        {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10", "1 CMS.INCRBY k a 1 a 1; 2 CMS.INCRBY k a 4 b 7", "CMS.QUERY k a b → [16 7]"},
+		"sums add up":          {"CMS.INITBYDIM k 99 3", "1 CMS.INCRBY k a 1; 2 CMS.INCRBY k b 7", "CMS.INFO k → [width 99 depth 3 count 8]"},
+		"a count saturates":    {"CMS.INITBYDIM k 9 1", "1 CMS.INCRBY k a 4000000000; 2 CMS.INCRBY k a 4000000000", "CMS.QUERY k a → [4294967295]"},
+		"the increment alone":  {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10 b 1", "1 CMS.INCRBY k a 2; 2 DEL k", "CMS.QUERY k a b → [2 0]"},
+		"a merge, and more":    {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10", "1 CMS.MERGE k 1 k WEIGHTS 3; 2 CMS.INCRBY k a 2", "CMS.QUERY k a → [32]"},
+		"the later dimensions": {"SET l v", "1 CMS.INITBYDIM k 9 2; 1 CMS.INCRBY k a 1; 2 CMS.INITBYDIM k 8 2", "CMS.INFO k → [width 8 depth 2 count 0]"},
+
+		"the later list":     {"TOPK.RESERVE k 2", "1 TOPK.ADD k a; 2 TOPK.ADD k b", "TOPK.LIST k → [b]"},
+		"the later digest":   {"TDIGEST.CREATE k; 1 PEXPIREAT k 1800000050000", "2 TDIGEST.ADD k 1 2; 1 TDIGEST.ADD k 5", "TDIGEST.MIN k → 5"},
+		"a digest beats DEL": {"TDIGEST.CREATE k; 1 TDIGEST.ADD k 1", "1 TDIGEST.ADD k 5; 2 DEL k", "TDIGEST.MIN k → 1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, deliver := range deliveries {
+				for _, shared := range []string{"sync", "settle"} {
+					w := newWorld(t, 1, 3, "k", "l")
+					w.play("1 "+c.shared+"; "+shared+"; "+c.apart+strings.ReplaceAll(everywhere, "ASK", c.ask), deliver)
+					w.finish()
+				}
+			}
+		})
+	}
+}
+
+func TestSiteSharesItsCuckooFiltersAndRefusesTheirWrites(t *testing.T) {
+	const refusal = "ERR a site does not write cuckoo filters, because a merge would lose items: use a Bloom filter"
+	w := newWorld(t, 1, 2, "k", "{k}old")
+	w.sites[0].convert("CF.ADD {k}old a")
+	w.tells("sync; 2 RENAME {k}old k; sync; 1 CF.EXISTS k a → t; 1 CF.ADD k b → " + refusal + "; 2 CF.DEL k a → " + refusal + "; 2 CF.RESERVE {k}old 9 → " + refusal)
+	w.finish()
+}
+
+var sketchCommands = []string{
+	"BF.ADD K M", "BF.MADD K M N", "BF.INSERT K CAPACITY 1 ITEMS M N", "BF.INSERT K CAPACITY 1 ITEMS x y z M", "BF.INSERT K CAPACITY 900 ITEMS M N",
+	"BF.LOADCHUNK K 3 M", "CMS.INITBYDIM K 3 2", "CMS.INITBYDIM K 4 2", "CMS.INCRBY K M 2", "CMS.INCRBY K M 1 N 3000000000", "CMS.MERGE K 1 L",
+	"TOPK.RESERVE K 2", "TOPK.ADD K M N", "TDIGEST.CREATE K", "TDIGEST.ADD K N 0.1", "TDIGEST.MERGE K 1 L", "TDIGEST.RESET K",
+	"DEL K", "DEL K", "RENAME K L", "COPY K L REPLACE", "PEXPIRE K T", "PERSIST K", "HSET K f v",
+}
+
+func (w *world) tellOfSketches() {
+	for range 40 {
+		w.work(sketchCommands)
+		w.weather()
+	}
+}
+
+func TestSitesAgreeOnSketches(t *testing.T) {
+	eachStory(t, documentKeys, func(w *world) {
+		w.tellOfSketches()
+		w.tellOfSketches()
+		w.expireAll()
+		w.end()
+	})
+}
+
+func TestSitesAgreeOnSketchesAfterLosses(t *testing.T) {
+	eachStory(t, documentKeys, func(w *world) { w.tellOfLosses(func() []string { return sketchCommands }) })
+}
+
+func TestSitesAgreeOnSketchesAfterAnUpgrade(t *testing.T) {
+	eachStory(t, documentKeys, func(w *world) {
+		w.tellOfSketches()
+		w.exchange(w.sites...)
+		older := w.addSite()
+		older.isOlder, w.olderLevel = true, topology.FifthLevel
+		w.exchange(w.sites...)
+		w.tellOfSketches()
+		older.upgrade()
+		w.tellOfSketches()
+		w.expireAll()
+		w.end()
+	})
+}
+
+// Each item is added at one site, and the filter is never removed.
+func TestMergedBloomFilterMissesNothing(t *testing.T) {
+	eachStory(t, documentKeys, func(w *world) {
+		ask := []string{"BF.MEXISTS", w.keys[0]}
+		for i := range 60 {
+			ask = append(ask, fmt.Sprint("item", i))
+			w.anySite().do("BF.INSERT", w.keys[0], "CAPACITY", "4", "ERROR", "0.000001", "ITEMS", ask[len(ask)-1])
+			w.weather()
+		}
+		w.end()
+		if found := w.anySite().ask(ask...); strings.Count(found, "t") != len(ask)-2 {
+			w.fail("the filter finds %s", found)
+		}
+	})
+}
