@@ -1,4 +1,4 @@
-// A stream of page views in which some arrive twice. A Bloom filter removes the duplicates, and three sketches summarize the rest.
+// Page views, of which some arrive twice. A Bloom filter removes the duplicates, and three sketches summarize the rest.
 
 package main
 

@@ -1,4 +1,4 @@
-"""A stream of page views in which some arrive twice. A Bloom filter removes the duplicates, and three sketches summarize the rest."""
+"""Page views, of which some arrive twice. A Bloom filter removes the duplicates, and three sketches summarize the rest."""
 
 from typing import Any
 
@@ -6,7 +6,7 @@ from servers import new_server
 
 
 def count_view(db: Any, view_id: int, page: str, millis: float) -> bool:
-    """Counts a view unless its ID was seen before, and says whether it has. One new view in a million is taken for a duplicate."""
+    """Counts a view unless its ID was seen before, and says whether it has. One new view in a million seems a duplicate."""
     if not db.bf().add("seen", view_id):
         return False
     db.cms().incrby("views", [page], [1])

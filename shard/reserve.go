@@ -2,6 +2,7 @@ package shard
 
 import (
 	"hyperkv/resp"
+	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
 )
 
@@ -51,8 +52,11 @@ const uncheckedGrowthBytes = 64 << 10
 const errBeyondMaxMemory resp.Error = "OOM the value would not fit into max_memory"
 
 // ReserveGrowth is Reserve for a command whose arguments name a size. The command adds addedBytes to a value, which then has
-// valueBytes. A client is also refused a size that max_memory has no room for, so that a few bytes of request cannot evict all
-// keys, or overrun the limit.
+// valueBytes. So that a few bytes of request cannot evict all keys or overrun a limit, a client is refused:
+//
+//  1. a value that is larger than max_memory or a quota,
+//  2. without eviction, more than max_memory or a quota has left. But a value may grow inside a unit, which must not end halfway
+//     because of an item.
 func (c *Call) ReserveGrowth(valueBytes, addedBytes int) error {
 	if !c.IsRefusable() {
 		return nil
@@ -60,16 +64,38 @@ func (c *Call) ReserveGrowth(valueBytes, addedBytes int) error {
 	if !c.mayGrowTo(valueBytes) {
 		return errOversize
 	}
-	if l := c.set.limit.Load(); l.MaxMemory > 0 && addedBytes > uncheckedGrowthBytes {
-		evicts := l.Bytes > 0
-		if int64(valueBytes) > l.MaxMemory || !evicts && c.set.Used()+int64(addedBytes) > l.MaxMemory {
-			return errBeyondMaxMemory
-		}
-	}
 	if err := c.OversizeRefusal(c.DB.Number, valueBytes); err != nil {
 		return err
 	}
+	if addedBytes > uncheckedGrowthBytes {
+		l := c.set.limit.Load()
+		if l.MaxMemory > 0 && int64(valueBytes) > l.MaxMemory {
+			return errBeyondMaxMemory
+		}
+		if c.effects.units == 0 || addedBytes == valueBytes {
+			if err := c.roomRefusal(l, int64(addedBytes)); err != nil {
+				return err
+			}
+		}
+	}
 	return c.reserveSystem(addedBytes)
+}
+
+// roomRefusal returns the reply to a client that adds more bytes than are left, unless eviction or demotion makes room.
+func (c *Call) roomRefusal(l *Limit, bytes int64) error {
+	if l.MaxMemory > 0 && l.Bytes == 0 && c.set.Used()+bytes > l.MaxMemory {
+		return errBeyondMaxMemory
+	}
+	if !c.obeysQuotas() || c.set.Rules().Order != evict.None {
+		return nil
+	}
+	for _, q := range c.set.quotasOf(c.DB.Number) {
+		if used, limit := q.Usage(); used+bytes > limit {
+			q.Counts.Refused.Add(1)
+			return q.Refusal
+		}
+	}
+	return nil
 }
 
 // reserveSystem is Reserve without regard to quotas.

@@ -27,11 +27,13 @@ func TestSketchesMerge(t *testing.T) {
 		"an item beats DEL":      {"BF.INSERT k CAPACITY 100000 ITEMS a", "1 BF.ADD k b; 2 DEL k", "BF.MEXISTS k a b → [f t]"},
 		"a late layer beats DEL": {"BF.INSERT k CAPACITY 1 ERROR 0.0001 ITEMS a b c d", "1 BF.ADD k e; 2 DEL k", "BF.MEXISTS k a e → [f t]"},
 
-		"counts add up":        {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10", "1 CMS.INCRBY k a 1 a 1; 2 CMS.INCRBY k a 4 b 7", "CMS.QUERY k a b → [16 7]"},
-		"sums add up":          {"CMS.INITBYDIM k 99 3", "1 CMS.INCRBY k a 1; 2 CMS.INCRBY k b 7", "CMS.INFO k → [width 99 depth 3 count 8]"},
-		"a count saturates":    {"CMS.INITBYDIM k 9 1", "1 CMS.INCRBY k a 4000000000; 2 CMS.INCRBY k a 4000000000", "CMS.QUERY k a → [4294967295]"},
-		"the increment alone":  {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10 b 1", "1 CMS.INCRBY k a 2; 2 DEL k", "CMS.QUERY k a b → [2 0]"},
-		"a merge, and more":    {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10", "1 CMS.MERGE k 1 k WEIGHTS 3; 2 CMS.INCRBY k a 2", "CMS.QUERY k a → [32]"},
+		"counts add up":       {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10", "1 CMS.INCRBY k a 1 a 1; 2 CMS.INCRBY k a 4 b 7", "CMS.QUERY k a b → [16 7]"},
+		"sums add up":         {"CMS.INITBYDIM k 99 3", "1 CMS.INCRBY k a 1; 2 CMS.INCRBY k b 7", "CMS.INFO k → [width 99 depth 3 count 8]"},
+		"a count saturates":   {"CMS.INITBYDIM k 9 1", "1 CMS.INCRBY k a 4000000000; 2 CMS.INCRBY k a 4000000000", "CMS.QUERY k a → [4294967295]"},
+		"the increment alone": {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10 b 1", "1 CMS.INCRBY k a 2; 2 DEL k", "CMS.QUERY k a b → [2 0]"},
+		"a merge, and more":   {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10", "1 CMS.MERGE k 1 k WEIGHTS 3; 2 CMS.INCRBY k a 2", "CMS.QUERY k a → [32]"},
+		"roll-ups add up": {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10; 1 CMS.INITBYDIM l 99 3; 1 CMS.INCRBY l a 1",
+			"1 CMS.MERGE k 2 k l WEIGHTS 1 5; 2 CMS.MERGE k 2 l k WEIGHTS 7 1", "CMS.QUERY k a → [22]"},
 		"the later dimensions": {"SET l v", "1 CMS.INITBYDIM k 9 2; 1 CMS.INCRBY k a 1; 2 CMS.INITBYDIM k 8 2", "CMS.INFO k → [width 8 depth 2 count 0]"},
 
 		"the later list":     {"TOPK.RESERVE k 2", "1 TOPK.ADD k a; 2 TOPK.ADD k b", "TOPK.LIST k → [b]"},
@@ -60,7 +62,7 @@ func TestSiteSharesItsCuckooFiltersAndRefusesTheirWrites(t *testing.T) {
 
 var sketchCommands = []string{
 	"BF.ADD K M", "BF.MADD K M N", "BF.INSERT K CAPACITY 1 ITEMS M N", "BF.INSERT K CAPACITY 1 ITEMS x y z M", "BF.INSERT K CAPACITY 900 ITEMS M N",
-	"BF.LOADCHUNK K 3 M", "CMS.INITBYDIM K 3 2", "CMS.INITBYDIM K 4 2", "CMS.INCRBY K M 2", "CMS.INCRBY K M 1 N 3000000000", "CMS.MERGE K 1 L",
+	"BF.LOADCHUNK K 3 M", "CMS.INITBYDIM K 3 2", "CMS.INITBYDIM K 4 2", "CMS.INCRBY K M 2", "CMS.INCRBY K M 1 N 3000000000", "CMS.MERGE K 1 L", "CMS.MERGE K 2 K L",
 	"TOPK.RESERVE K 2", "TOPK.ADD K M N", "TDIGEST.CREATE K", "TDIGEST.ADD K N 0.1", "TDIGEST.MERGE K 1 L", "TDIGEST.RESET K",
 	"DEL K", "DEL K", "RENAME K L", "COPY K L REPLACE", "PEXPIRE K T", "PERSIST K", "HSET K f v",
 }

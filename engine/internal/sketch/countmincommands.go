@@ -152,6 +152,22 @@ type weighted struct {
 	body   object.Blocks
 	sum    int64
 	weight int64
+	// isDestination reports whether the command names its destination as this source.
+	isDestination bool
+}
+
+// onlyAdd reports whether the sum of sources is their destination plus increments.
+func onlyAdd(sources []weighted) bool {
+	destinations := 0
+	for _, source := range sources {
+		if source.weight < 0 || source.isDestination && source.weight != 1 {
+			return false
+		}
+		if source.isDestination {
+			destinations++
+		}
+	}
+	return destinations == 1
 }
 
 // openSources reads "numkeys source… [WEIGHTS weight…]". Each source has to have the shape.
@@ -183,7 +199,7 @@ func openSources(c *shard.Call, shape []byte) (sources []weighted, err error) {
 		if !bytes.HasPrefix(s.header, shape) {
 			return nil, errOtherSizes
 		}
-		sources = append(sources, weighted{s.body, int64(s.sum()), weight})
+		sources = append(sources, weighted{s.body, int64(s.sum()), weight, bytes.Equal(key, c.Key())})
 	}
 	return sources, nil
 }
@@ -229,7 +245,8 @@ func (s *countMin) fillWithSum(sources []weighted) (ok bool) {
 
 // CMS.MERGE destination numkeys source [source ...] [WEIGHTS weight [weight ...]]
 //
-// The sum is a new value, so that an overflow leaves the destination as it was, and the later of two merges wins between sites.
+// The sum is made apart, so that an overflow leaves the destination as it was. A merge that only adds to its destination is increments,
+// which add up between sites. Any other merge gives the key a new value, and of two such values the later wins.
 func countMinMerge(c *shard.Call) error {
 	var destination, sum countMin
 	if err := destination.edit(c, object.CountMin, errNoCountMin); err != nil {
@@ -250,8 +267,28 @@ func countMinMerge(c *shard.Call) error {
 		c.DB.Discard(c.Key(), object.CountMin, &staged)
 		return errMergeOverflow
 	}
-	c.DB.Settle(c.Key(), object.CountMin, &staged, c.DB.Shallow().Peek(c.Key()).Deadline())
+	e := c.DB.Held(c.Key())
+	if !onlyAdd(sources) {
+		c.DB.Settle(c.Key(), object.CountMin, &staged, e.Deadline())
+		return c.Reply.OK()
+	}
+	c.Increments(c.Key())
+	destination.open(c.DB.OpenEntry(c.Key(), e), object.CountMin) // again, since the sources have taken its place in the call
+	destination.raiseTo(&sum)
+	c.DB.Discard(c.Key(), object.CountMin, &staged)
 	return c.Reply.OK()
+}
+
+// raiseTo gives the sketch the counts of another that has its shape.
+func (s *countMin) raiseTo(other *countMin) {
+	for number := range s.cells() {
+		if count := other.cell(number); count != s.cell(number) {
+			s.setCell(number, count)
+		}
+	}
+	if other.sum() != s.sum() {
+		s.setSum(other.sum())
+	}
 }
 
 // CMS.INFO key

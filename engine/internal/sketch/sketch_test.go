@@ -125,6 +125,23 @@ func TestGrowthBeyondMaxMemoryIsRefused(t *testing.T) {
 	}
 }
 
+func TestQuotaRefusesASizeThatItHasNoRoomFor(t *testing.T) {
+	c := serve(t, map[string]string{"eviction_policy": "noeviction", "database_limits": "db=0 maxmemory=10mb"}).Dial(t)
+	run(t, c, "BF.RESERVE one 0.01 5000000")
+	testkit.AwaitReply(t, c, "OOM", "EVAL", "redis.call('BF.RESERVE', KEYS[1], 0.01, 5000000) redis.call('DEL', KEYS[1])", "1", "two")
+	if reply := testkit.Ask(t, c, "BF.RESERVE", "two", "0.01", "5000000"); !strings.Contains(reply, "OOM") {
+		t.Errorf("a second filter is answered with %s", reply)
+	}
+	run(t, c, "BF.RESERVE three 0.01 500000")
+}
+
+func TestScriptDoesNotEndBecauseAFilterGrows(t *testing.T) {
+	c := serve(t, map[string]string{"max_memory": "64MiB", "eviction_policy": "noeviction"}).Dial(t)
+	run(t, c, "CMS.INITBYDIM ballast 10000000 1; CF.RESERVE k 1024 EXPANSION 32768; CF.INSERT k ITEMS a a a a")
+	testkit.Expect(t, c, "(error) OOM the value would not fit into max_memory", "CF.ADD", "k", "a")
+	testkit.Expect(t, c, "(integer) 1", "EVAL", "return redis.call('CF.ADD', KEYS[1], 'a')", "1", "k")
+}
+
 // A follower has no limit, and would add the layer.
 func TestItemsThatWereRefusedAreNoEffect(t *testing.T) {
 	h := familykit.NewHandlers(t, familykit.Options{Record: true}, embedded.Families()...)

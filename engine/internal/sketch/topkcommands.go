@@ -90,7 +90,8 @@ func topKIncrement(c *shard.Call) error {
 	return addToTopK(c, 2, func(pair [][]byte) (int64, bool) { return parseBetween(pair[1], 0, topKIncrementMax) })
 }
 
-// addToTopK adds the items, each of which begins a group of arguments.
+// addToTopK adds the items, each of which begins a group of arguments. It ends at a bad increment, with the error as the last element of
+// the reply. Redis counts the items before that increment too, and sends such a command to its replicas.
 func addToTopK(c *shard.Call, groupArgs int, incrementOf func(group [][]byte) (int64, bool)) error {
 	var t topK
 	if err := t.edit(c, object.TopK, errNoTopK); err != nil {
@@ -98,20 +99,22 @@ func addToTopK(c *shard.Call, groupArgs int, incrementOf func(group [][]byte) (i
 	}
 	groups := slices.Chunk(c.Args[2:], groupArgs)
 	for group := range groups {
-		if _, ok := incrementOf(group); !ok {
-			return errTopKIncrement
-		}
 		if len(group[0]) >= bodyBytesMax {
 			return errTooLarge
 		}
 	}
-	c.Reply.Array((len(c.Args) - 2) / groupArgs)
+	at, answered := c.Reply.Deferred(), 0
 	for group := range groups {
-		increment, _ := incrementOf(group)
+		increment, ok := incrementOf(group)
+		if answered++; !ok {
+			c.Reply.Error(errTopKIncrement)
+			break
+		}
 		if !t.add(group[0], uint32(increment), func(expelled []byte) { c.Reply.Bulk(expelled) }) {
 			c.Reply.Null()
 		}
 	}
+	c.Reply.SetArray(at, answered)
 	return nil
 }
 
