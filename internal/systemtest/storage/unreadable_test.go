@@ -29,6 +29,7 @@ var multiKeyWrites = []string{
 	"GEORADIUS zset:1 13 38 100 km STORE zset:2", "GEORADIUSBYMEMBER zset:1 1 100 km STORE zset:2",
 	"GEOSEARCHSTORE zset:1 zset:2 FROMLONLAT 13 38 BYRADIUS 100 km",
 	"XREADGROUP GROUP readers ann STREAMS stream:1 stream:2 > >", "JSON.MSET json:1 $[0] 7 json:2 $[0] 8",
+	"CMS.MERGE counts:1 2 counts:2 counts:3", "CMS.MERGE counts:1 2 counts:1 counts:2", "TDIGEST.MERGE digest:1 2 digest:2 digest:3",
 }
 
 // create stores a value of the type that the key names, large enough to be demoted.
@@ -51,6 +52,10 @@ func (c client) create(key string) {
 		c.do("GEOADD " + key + " 13 38 " + number + " 13 38 " + long)
 	case "json":
 		c.do("JSON.SET " + key + " $ [" + strings.Repeat(number+",", 1000) + "0]")
+	case "counts":
+		c.do("CMS.INITBYDIM "+key+" 200 5", "CMS.INCRBY "+key+" "+number+" 1")
+	case "digest":
+		c.do("TDIGEST.CREATE "+key, "TDIGEST.ADD "+key+strings.Repeat(" "+number, 100))
 	case "stream":
 		c.do("XADD "+key+" 1-1 field "+long, "XGROUP CREATE "+key+" readers 0")
 	}
