@@ -70,13 +70,51 @@ func (b *Blocks) From(offset int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(b.tree.arena.Slot(block.child), leafHeader+within)), int(block.count)*BlockWordBytes-within)
 }
 
+// isWatched reports whether a snapshot, an undo or a checkpoint must hear of a block before it is written.
+func (b *Blocks) isWatched() bool {
+	hold := b.tree.hold
+	return hold != nil && (hold.past != nil || hold.followed || hold.undo)
+}
+
 // WritableFrom is From for a caller that has called Home.Change, and is going to write.
 func (b *Blocks) WritableFrom(offset int) []byte {
-	if hold := b.tree.hold; hold == nil || hold.past == nil && !hold.followed && !hold.undo {
+	if !b.isWatched() {
 		return b.From(offset)
 	}
 	block, within := b.locate(offset)
 	return b.tree.Leaf(block.child)[within:]
+}
+
+// A Bit names one bit of Blocks. Bit 0 is the lowest bit of the first byte.
+type Bit struct {
+	Number uint64
+	// at is the bit's byte, once HasBits has located it.
+	at *byte
+}
+
+// HasBits reports whether the bits are all set, and locates them for SetBits. It is not for a Past.
+func (b *Blocks) HasBits(bits []Bit) bool {
+	invariant.Assert(b.tree.hold == nil || !b.tree.hold.reader, "bits of a past")
+	for i := range bits {
+		block, within := b.locate(int(bits[i].Number / 8))
+		bits[i].at = (*byte)(unsafe.Add(b.tree.arena.Slot(block.child), leafHeader+within))
+	}
+	// A short loop without a branch lets the cache misses overlap.
+	all := byte(1)
+	for _, bit := range bits {
+		all &= *bit.at >> (bit.Number % 8)
+	}
+	return all != 0
+}
+
+// SetBits sets bits that HasBits has located since the last Resize. The caller has called Home.Change.
+func (b *Blocks) SetBits(bits []Bit) {
+	for _, bit := range bits {
+		if b.isWatched() {
+			bit.at = &b.WritableFrom(int(bit.Number / 8))[0]
+		}
+		*bit.at |= 1 << (bit.Number % 8)
+	}
 }
 
 // Pieces yields a range of bytes block by block. Each piece is borrowed until the next.

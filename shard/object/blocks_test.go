@@ -29,6 +29,9 @@ func TestBlocksAreLikeASlice(t *testing.T) {
 			b.Write(offset, written)
 			copy(model[offset:], written)
 		}
+		if len(model) > 0 {
+			checkBits(t, &b, model, random)
+		}
 		b.tree.check(func(ds.Ref, Key, int) {})
 		if !bytes.Equal(b.Append(nil, 0, b.Len()), model) {
 			t.Fatalf("blocks of %d bytes differ from their model", length)
@@ -36,5 +39,25 @@ func TestBlocksAreLikeASlice(t *testing.T) {
 	}
 	if b.Resize(0); arena.Stats().Objects != 0 {
 		t.Errorf("empty blocks keep %d objects", arena.Stats().Objects)
+	}
+}
+
+// checkBits tests and sets some bits, in the blocks and in their model.
+func checkBits(t *testing.T, b *Blocks, model []byte, random *rand.Rand) {
+	t.Helper()
+	bits, wereSet := make([]Bit, 1+random.IntN(8)), true
+	for i := range bits {
+		number := random.Uint64N(8 * uint64(len(model)))
+		bits[i].Number, wereSet = number, wereSet && model[number/8]&(1<<(number%8)) != 0
+	}
+	if b.HasBits(bits) != wereSet {
+		t.Fatalf("HasBits(%v) = %t in blocks of %d bytes", bits, !wereSet, len(model))
+	}
+	b.SetBits(bits)
+	for _, bit := range bits {
+		model[bit.Number/8] |= 1 << (bit.Number % 8)
+	}
+	if !b.HasBits(bits) {
+		t.Fatalf("blocks of %d bytes lack the bits %v that were set", len(model), bits)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"hyperkv/internal/murmur"
 	"hyperkv/resp"
 	"hyperkv/shard"
+	"hyperkv/shard/object"
 )
 
 // A bloom is a scalable Bloom filter. An item is in the filter if one layer has all of the item's bits. New items go into the last
@@ -188,10 +189,12 @@ func (f *bloom) layerHas(l layer, offset int, h itemHash) bool {
 	return true
 }
 
-// has begins with the last layer, which holds most items.
-func (f *bloom) has(h itemHash) bool {
+func (f *bloom) has(h itemHash) bool { return f.layersHave(f.description().layers(), h) }
+
+// layersHave reports whether one of the first layers has an item. It begins with the last of them, which holds most items.
+func (f *bloom) layersHave(layers int, h itemHash) bool {
 	d := f.description()
-	for i, offset := d.layers()-1, d.bodyBytes(); i >= 0; i-- {
+	for i, offset := layers-1, d.offsetOf(layers); i >= 0; i-- {
 		l := d.layer(i)
 		if offset -= l.bytes(); f.layerHas(l, offset, h) {
 			return true
@@ -200,30 +203,45 @@ func (f *bloom) has(h itemHash) bool {
 	return false
 }
 
-// add adds an item, unless the filter seems to have it. After an error nothing has changed.
-func (f *bloom) add(c *shard.Call, item []byte) (added bool, err error) {
-	h := f.description().hash(item)
-	if f.has(h) {
-		return false, nil
-	}
-	if last := f.description().lastLayer(); last.items() >= last.capacity() {
-		if err := f.grow(c, f.description().layers()+1); err != nil {
-			return false, err
-		}
-	}
-	f.change()
-	d := f.description()
-	number, l := d.layers()-1, d.lastLayer()
-	offset, usedBits := d.offsetOf(number), newModulus(l.usedBits())
+// appendBits appends the bits of the body that an item has in the last layer.
+func (d description) appendBits(dst []object.Bit, h itemHash) []object.Bit {
+	l := d.lastLayer()
+	firstBit, usedBits := 8*uint64(d.offsetOf(d.layers()-1)), newModulus(l.usedBits())
 	for range l.hashes() {
-		bit := usedBits.remainderOf(h.first)
-		if f.observer != nil {
-			f.announce(bloomPart(number, int(bit/8)), 0)
-		}
-		f.body.WritableFrom(offset + int(bit/8))[0] |= 1 << (bit % 8)
+		dst = append(dst, object.Bit{Number: firstBit + usedBits.remainderOf(h.first)})
 		h.first += h.step
 	}
-	f.setItems(number, min(l.items()+1, math.MaxInt64))
+	return dst
+}
+
+// add adds an item, unless the filter seems to have it. After an error nothing has changed.
+//
+// The item's bits in the last layer are located once, for testing and for setting. Locating is most of the work of BF.MADD.
+func (f *bloom) add(c *shard.Call, item []byte) (added bool, err error) {
+	const usualHashesMax = 16
+	d := f.description()
+	h := d.hash(item)
+	itemBits := d.appendBits(make([]object.Bit, 0, usualHashesMax), h)
+	if f.body.HasBits(itemBits) || f.layersHave(d.layers()-1, h) {
+		return false, nil
+	}
+	if last := d.lastLayer(); last.items() >= last.capacity() {
+		if err := f.grow(c, d.layers()+1); err != nil {
+			return false, err
+		}
+		return f.add(c, item) // The new layer is empty, and has room.
+	}
+	f.change()
+	d = f.description()
+	number := d.layers() - 1
+	if f.observer != nil {
+		offset := d.offsetOf(number)
+		for _, bit := range itemBits {
+			f.announce(bloomPart(number, int(bit.Number/8)-offset), 0)
+		}
+	}
+	f.body.SetBits(itemBits)
+	f.setItems(number, min(d.lastLayer().items()+1, math.MaxInt64))
 	return true, nil
 }
 
