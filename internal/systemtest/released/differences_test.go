@@ -8,6 +8,24 @@ var commits = []string{testkit.LastReleaseCommit, testkit.CommitWithoutJSON}
 // A correction replaces a passage of a release's transcript or test, whose other assertions then still run.
 type correction struct{ file, was, is string }
 
+const (
+	sketchCategories = `25) "bloom"
+26) "cuckoo"
+27) "cms"
+28) "topk"
+29) "tdigest"
+`
+	sketchModule = `3) 1) "name"
+   2) "bf"
+   3) "ver"
+   4) (integer) 80000
+   5) "path"
+   6) ""
+   7) "args"
+   8) (empty array)
+`
+)
+
 // corrections are listed by commit.
 var corrections = map[string][]correction{
 	"8aeb63b": {
@@ -16,10 +34,13 @@ var corrections = map[string][]correction{
 		// Chinese is no unknown language any more.
 		{"engine/internal/search/testdata/definitions.txt", "LANGUAGE chinese", "LANGUAGE klingon"},
 		{"engine/internal/search/testdata/definitions.txt", "`chinese`", "`klingon`"},
+		// These replies list what the server has, and would be wrong without filters and sketches.
+		{"engine/server/testdata/acl.txt", "24) \"search\"\n", "24) \"search\"\n" + sketchCategories},
+		{"engine/internal/json/testdata/documents.txt", "   8) (empty array)\nOK\n", "   8) (empty array)\n" + sketchModule + "OK\n"},
 	},
 	"55302a5": {
-		// These replies list what the server has, and would be wrong without JSON and search.
-		{"engine/server/testdata/acl.txt", "22) \"scripting\"\n", "22) \"scripting\"\n23) \"json\"\n24) \"search\"\n"},
+		// These replies list what the server has, and would be wrong without JSON, search and sketches.
+		{"engine/server/testdata/acl.txt", "22) \"scripting\"\n", "22) \"scripting\"\n23) \"json\"\n24) \"search\"\n" + sketchCategories},
 		{"engine/server/testdata/scripting.txt", "MODULE LIST\n----\n(empty array)", "MODULE LIST\n----\n...\n~~.*\"ReJSON\"\n..."},
 		{"python/tests/test_commands.py", `"orset" or "counter"`, `"orset", "counter" or "json"`},
 		// One value was refused as an orset, and is now its one member.
