@@ -253,6 +253,7 @@ type publicDatabase struct {
 	readerHits, readerMisses                   atomic.Int64 // added by Readers, without the turn
 	keys, volatile, bytes, averageTTL, unswept atomic.Int64
 	withMembers, nodes                         atomic.Int64 // nodes: bytes of what large collections have
+	unsweptBytes                               atomic.Int64
 
 	used     bool  // the database is in publicStats.used; owned by the turn
 	keyBytes int64 // its part of balances.keyBytes; owned by the turn
@@ -392,6 +393,7 @@ func (s *Shard) publishDatabase(n int) {
 		to.bytes.Store(0)
 		to.nodes.Store(0)
 		to.unswept.Store(0)
+		to.unsweptBytes.Store(0)
 		return
 	}
 	if to.keyBytes = db.TableBytes(); s.disk != nil {
@@ -405,6 +407,7 @@ func (s *Shard) publishDatabase(n int) {
 	storeChanged(&to.nodes, db.Nodes().Bytes())
 	storeChanged(&to.averageTTL, s.stats.averageTTL[n])
 	storeChanged(&to.unswept, int64(db.Unswept()))
+	storeChanged(&to.unsweptBytes, db.UnsweptBytes())
 }
 
 // Stats is what a shard has counted, as of the end of its last turn.

@@ -19,6 +19,8 @@ type DB struct {
 	nodes   ds.Arena         // what collections keep outside their records
 	remains []object.Remains // of deleted collections, for Sweep
 	parts   []object.Remains // what others have lost at once, for Sweep as well
+	// unsweptBytes is the sum of object.Remains.Bytes in remains and parts.
+	unsweptBytes int64
 
 	withheld int // records that only a Text has
 	apart    int // nodes that only twins have
@@ -67,7 +69,7 @@ func (d *DB) Close() {
 	d.deadlines.close()
 	d.members.close()
 	d.nodes.Close()
-	d.remains, d.parts = nil, nil
+	d.remains, d.parts, d.unsweptBytes = nil, nil, 0
 	d.records.Close()
 }
 

@@ -176,6 +176,7 @@ func (u *UndoLog) Apart(f func() bool) bool {
 func (u *UndoLog) Undo(visit func(hash uint64, e Entry)) {
 	d := u.db
 	d.undo = nil
+	d.unsweptBytes -= bytesOfRemains(d.remains[u.remains:]) + bytesOfRemains(d.parts[u.parts:])
 	clear(d.remains[u.remains:])
 	clear(d.parts[u.parts:])
 	d.remains, d.parts = d.remains[:u.remains], d.parts[:u.parts]

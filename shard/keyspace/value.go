@@ -213,7 +213,7 @@ func (d *DB) Nodes() *ds.Arena { return &d.nodes }
 // Discard frees what was to become of no key, by and by.
 func (d *DB) Discard(t object.Type, loose object.Home) {
 	if remains, any := object.Release(t, loose.Encoding(), loose.Root(), &d.nodes); any {
-		d.remains = append(d.remains, remains)
+		d.DiscardRemains(remains)
 	}
 }
 
@@ -236,10 +236,15 @@ func (d *DB) retypeAsString(e Entry) {
 }
 
 // DiscardRemains lets Sweep free what Withhold has returned.
-func (d *DB) DiscardRemains(remains object.Remains) { d.remains = append(d.remains, remains) }
+func (d *DB) DiscardRemains(remains object.Remains) { d.leaveToSweep(&d.remains, remains) }
 
 // DiscardPart is DiscardRemains for what a collection has lost that is still there.
-func (d *DB) DiscardPart(r object.Remains) { d.parts = append(d.parts, r) }
+func (d *DB) DiscardPart(r object.Remains) { d.leaveToSweep(&d.parts, r) }
+
+func (d *DB) leaveToSweep(queue *[]object.Remains, r object.Remains) {
+	*queue = append(*queue, r)
+	d.unsweptBytes += int64(r.Bytes())
+}
 
 // release frees what the collection of e keeps outside its record, or, if that is
 // much, leaves it to Sweep.
@@ -270,8 +275,9 @@ func (d *DB) Sweep(budget int) (more bool) {
 		last := len(*from) - 1
 		r := (*from)[last]
 		*from = (*from)[:last]
+		d.unsweptBytes -= int64(r.Bytes())
 		if r.Free(min(budget, releaseLeaves)) {
-			*from = append(*from, r)
+			d.leaveToSweep(from, r)
 		}
 		budget -= releaseLeaves
 	}
@@ -285,11 +291,11 @@ func (d *DB) Sweeping() bool { return len(d.remains)+len(d.parts) > 0 }
 func (d *DB) Unswept() int { return len(d.remains) }
 
 // UnsweptBytes is the part of Bytes that Sweep has still to free, as far as object.Remains.Bytes knows.
-func (d *DB) UnsweptBytes() (bytes int64) {
-	for _, all := range [][]object.Remains{d.remains, d.parts} {
-		for i := range all {
-			bytes += int64(all[i].Bytes())
-		}
+func (d *DB) UnsweptBytes() (bytes int64) { return d.unsweptBytes }
+
+func bytesOfRemains(all []object.Remains) (bytes int64) {
+	for i := range all {
+		bytes += int64(all[i].Bytes())
 	}
 	return bytes
 }

@@ -135,6 +135,24 @@ func TestQuotaRefusesASizeThatItHasNoRoomFor(t *testing.T) {
 	run(t, c, "BF.RESERVE three 0.01 500000")
 }
 
+func TestDeletedFilterLeavesItsRoomAtOnce(t *testing.T) {
+	for setting, limit := range map[string]string{"max_memory": "64MiB", "database_limits": "db=0 maxmemory=64mb"} {
+		c := serve(t, map[string]string{"eviction_policy": "noeviction", "worker_threads": "4", setting: limit}).Dial(t)
+		const size = " 0.001 20000000" // 40 MB
+		run(t, c, "BF.RESERVE day0"+size)
+		if reply := run(t, c, "MULTI; DEL day0; BF.RESERVE day0"+size+"; EXEC"); reply != "1) (integer) 1\n2) OK" {
+			t.Errorf("under %s, a transaction that replaces a filter answers %s", setting, reply)
+		}
+		run(t, c, "BF.ADD day0 a")
+		testkit.Expect(t, c, "OK", "EVAL", "redis.call('DEL', KEYS[1]) return redis.call('BF.RESERVE', KEYS[1], 0.001, 20000000)", "1", "day0")
+		testkit.AwaitReply(t, c, "(integer) 1", "BF.ADD", "day0", "a") // a script may be undone, so it has freed nothing
+		for day := range 4 {
+			run(t, c, fmt.Sprintf("DEL day%d; BF.RESERVE day%d%s", day, day+1, size))
+			testkit.AwaitReply(t, c, "(integer) 1", "BF.ADD", fmt.Sprint("day", day+1), "a") // nor has the command, on a busy shard
+		}
+	}
+}
+
 func TestScriptDoesNotEndBecauseAFilterGrows(t *testing.T) {
 	c := serve(t, map[string]string{"max_memory": "64MiB", "eviction_policy": "noeviction"}).Dial(t)
 	run(t, c, "CMS.INITBYDIM ballast 10000000 1; CF.RESERVE k 1024 EXPANSION 32768; CF.INSERT k ITEMS a a a a")
