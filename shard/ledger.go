@@ -3,6 +3,9 @@ package shard
 import (
 	"iter"
 
+	"hyperkv/internal/accounts"
+	"hyperkv/internal/quantity"
+	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
 )
@@ -117,6 +120,30 @@ func (c *Call) Again(key, member []byte) {
 	if scribe := c.ScribeOf(key); scribe != nil {
 		scribe.Again(c.DB.Number, key, member)
 	}
+}
+
+// ObserveAgain is Again for members of any kind. It returns the observer to tell of them, which is nil unless a site records the command.
+func (c *Call) ObserveAgain(key []byte) object.MemberObserver {
+	if scribe := c.ScribeOf(key); scribe != nil {
+		return scribe.Before(Edits, c.DB.Number, key, c.hashOf(key), c.DB.Held(key))
+	}
+	return nil
+}
+
+// exchangedMemberBytes is about the peak memory that a site needs for each member of a value that it receives or sends whole.
+const exchangedMemberBytes = 1 << 10
+
+// ExchangeRefusal returns the reply to a client that gives a value so many members that a site could not exchange them within
+// max_memory. It is for types whose members are far smaller than their metadata. One merge, RENAME or full transfer carries them all.
+func (c *Call) ExchangeRefusal(key []byte, members int) error {
+	if !c.IsRefusable() || c.ScribeOf(key) == nil {
+		return nil
+	}
+	needed, allowed := int64(members)*exchangedMemberBytes, accounts.ExchangedValue.Of(c.set.limit.Load().MaxMemory)
+	if allowed == 0 || needed <= allowed {
+		return nil
+	}
+	return resp.Error("OOM sites need up to " + quantity.Bytes(needed) + " to exchange a value of this size, which is more than half of max_memory")
 }
 
 // Site is the number of the site that makes the command's changes of a key; 0 if there is none, or if they were

@@ -1,6 +1,8 @@
 package merging
 
 import (
+	"bytes"
+	"cmp"
 	"slices"
 
 	"hyperkv/engine/internal/datatype"
@@ -23,6 +25,15 @@ func formOf(member []byte) form {
 	return form{t.ID, datatype.ShapeID(member[1:])}
 }
 
+// outranks reports whether another form is of the same type, and has a smaller shape. The IDs order shapes of one size.
+func (f form) outranks(other form) bool {
+	if f.id != other.id || f.shape == other.shape {
+		return false
+	}
+	size := datatype.Of(f.id).Members.ShapeSize
+	return cmp.Or(cmp.Compare(size(f.shape), size(other.shape)), bytes.Compare(f.shape[:], other.shape[:])) > 0
+}
+
 // shownForm is the form of the data, which has a type.
 func (k *key) shownForm(id object.Type) form {
 	if id > object.String {
@@ -34,8 +45,8 @@ func (k *key) shownForm(id object.Type) form {
 	return form{id: id}
 }
 
-// decide returns the type that the key is to have. If sites have given it several forms, that is the one with the latest
-// change of which anything is left, and this site removes the rest. complete says that the data has no members but
+// decide returns the type that the key is to have. If sites have given it several forms, that is the type with the latest
+// change of which anything is left, in its largest shape, and this site removes the rest. complete says that the data has no members but
 // those that there are changes of.
 func (k *key) decide(text *change, was object.Type, complete bool) object.Type {
 	is, conflict := k.latestForm(text, complete)
@@ -80,11 +91,23 @@ func (k *key) latestForm(text *change, complete bool) (f form, conflict bool) {
 		meet(form{id: object.String}, &k.head.Text)
 	}
 	for i := range k.changes {
-		if c := &k.changes[i]; c.is.Exists && !kindOf(c.name).Auxiliary && !(complete && k.lacksShape(c.name)) {
+		if c := &k.changes[i]; k.keepsAlive(c, complete) {
 			meet(formOf(c.name), &c.place)
 		}
 	}
+	if conflict {
+		for i := range k.changes {
+			if c := &k.changes[i]; k.keepsAlive(c, complete) && formOf(c.name).outranks(f) {
+				f = formOf(c.name)
+			}
+		}
+	}
 	return f, conflict
+}
+
+// keepsAlive reports whether a member is to exist, and needs its key.
+func (k *key) keepsAlive(c *change, complete bool) bool {
+	return c.is.Exists && !kindOf(c.name).Auxiliary && !(complete && k.lacksShape(c.name))
 }
 
 // lacksShape reports whether a member needs a shape that is not among the changes, or that goes.

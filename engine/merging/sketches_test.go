@@ -18,14 +18,19 @@ func (s *site) showSketch(key string) string {
 func TestSketchesMerge(t *testing.T) {
 	const everywhere = "; sync; 1 ASK; 2 ASK; 3 ASK"
 	for name, c := range map[string]struct{ shared, apart, ask string }{
-		"bits are united":        {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k c d; 3 BF.ADD k e", "BF.MEXISTS k a b c d e f → [t t t t t f]"},
-		"items add up":           {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k b c", "BF.CARD k → 4"},
-		"both create":            {"SET l v", "1 BF.ADD k a; 2 BF.RESERVE k 0.01 100; 2 BF.ADD k b", "BF.MEXISTS k a b → [t t]"},
-		"both grow":              {"BF.RESERVE k 0.0001 2", "1 BF.MADD k a b c; 2 BF.MADD k d e f g h i j", "BF.MEXISTS k a c d j z → [t t t t f]"},
-		"the later shape":        {"SET l v", "1 BF.ADD k a; 2 BF.INSERT k CAPACITY 9 ITEMS b", "BF.MEXISTS k a b → [f t]"},
-		"the last written":       {"SET l v", "1 BF.ADD k a; 2 BF.INSERT k CAPACITY 9 ITEMS b; 1 BF.ADD k c", "BF.MEXISTS k a b c → [t f t]"},
-		"an item beats DEL":      {"BF.INSERT k CAPACITY 100000 ITEMS a", "1 BF.ADD k b; 2 DEL k", "BF.MEXISTS k a b → [f t]"},
-		"a late layer beats DEL": {"BF.INSERT k CAPACITY 1 ERROR 0.0001 ITEMS a b c d", "1 BF.ADD k e; 2 DEL k", "BF.MEXISTS k a e → [f t]"},
+		"bits are united":         {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k c d; 3 BF.ADD k e", "BF.MEXISTS k a b c d e f → [t t t t t f]"},
+		"items add up":            {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k b c", "BF.CARD k → 4"},
+		"both create":             {"SET l v", "1 BF.ADD k a; 2 BF.RESERVE k 0.01 100; 2 BF.ADD k b", "BF.MEXISTS k a b → [t t]"},
+		"both grow":               {"BF.RESERVE k 0.0001 2", "1 BF.MADD k a b c; 2 BF.MADD k d e f g h i j", "BF.MEXISTS k a c d j z → [t t t t f]"},
+		"the larger shape":        {"SET l v", "1 BF.INSERT k CAPACITY 900 ITEMS a; 2 BF.ADD k b", "BF.MEXISTS k a b → [t f]"},
+		"the larger, later":       {"SET l v", "1 BF.ADD k a; 2 BF.INSERT k CAPACITY 900 ITEMS b", "BF.MEXISTS k a b → [f t]"},
+		"a larger replacement":    {"BF.ADD k a; 1 BF.INSERT l CAPACITY 900 ITEMS b", "1 RENAME l k; 2 BF.ADD k c; 3 BF.ADD k d", "BF.MEXISTS k a b → [f t]"},
+		"the later type":          {"SET l v", "1 BF.INSERT k CAPACITY 900 ITEMS a; 2 CMS.INITBYDIM k 1 1", "CMS.QUERY k a → [0]"},
+		"a known item beats DEL":  {"BF.INSERT k CAPACITY 100000 ITEMS a b", "1 BF.ADD k a; 2 DEL k", "BF.MEXISTS k a b → [t f]"},
+		"known and new beat DEL":  {"BF.INSERT k CAPACITY 1 ERROR 0.0001 ITEMS a b c d", "1 BF.MADD k b e; 2 DEL k", "BF.MEXISTS k a b e → [f t t]"},
+		"a known layer beats DEL": {"BF.INSERT k CAPACITY 1 ERROR 0.0001 ITEMS a b c d", "1 BF.ADD k b; 2 DEL k", "BF.MEXISTS k a b d → [f t f]"},
+		"an item beats DEL":       {"BF.INSERT k CAPACITY 100000 ITEMS a", "1 BF.ADD k b; 2 DEL k", "BF.MEXISTS k a b → [f t]"},
+		"a late layer beats DEL":  {"BF.INSERT k CAPACITY 1 ERROR 0.0001 ITEMS a b c d", "1 BF.ADD k e; 2 DEL k", "BF.MEXISTS k a e → [f t]"},
 
 		"counts add up":       {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10", "1 CMS.INCRBY k a 1 a 1; 2 CMS.INCRBY k a 4 b 7", "CMS.QUERY k a b → [16 7]"},
 		"sums add up":         {"CMS.INITBYDIM k 99 3", "1 CMS.INCRBY k a 1; 2 CMS.INCRBY k b 7", "CMS.INFO k → [width 99 depth 3 count 8]"},
@@ -34,7 +39,8 @@ func TestSketchesMerge(t *testing.T) {
 		"a merge, and more":   {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10", "1 CMS.MERGE k 1 k WEIGHTS 3; 2 CMS.INCRBY k a 2", "CMS.QUERY k a → [32]"},
 		"roll-ups add up": {"CMS.INITBYDIM k 99 3; 1 CMS.INCRBY k a 10; 1 CMS.INITBYDIM l 99 3; 1 CMS.INCRBY l a 1",
 			"1 CMS.MERGE k 2 k l WEIGHTS 1 5; 2 CMS.MERGE k 2 l k WEIGHTS 7 1", "CMS.QUERY k a → [22]"},
-		"the later dimensions": {"SET l v", "1 CMS.INITBYDIM k 9 2; 1 CMS.INCRBY k a 1; 2 CMS.INITBYDIM k 8 2", "CMS.INFO k → [width 8 depth 2 count 0]"},
+		"the larger dimensions":  {"SET l v", "1 CMS.INITBYDIM k 9 3; 1 CMS.INCRBY k a 1; 2 CMS.INITBYDIM k 12 2", "CMS.INFO k → [width 9 depth 3 count 1]"},
+		"dimensions of one size": {"SET l v", "1 CMS.INITBYDIM k 9 2; 2 CMS.INITBYDIM k 2 9", "CMS.INFO k → [width 9 depth 2 count 0]"},
 
 		"the later list":     {"TOPK.RESERVE k 2", "1 TOPK.ADD k a; 2 TOPK.ADD k b", "TOPK.LIST k → [b]"},
 		"the later digest":   {"TDIGEST.CREATE k; 1 PEXPIREAT k 1800000050000", "2 TDIGEST.ADD k 1 2; 1 TDIGEST.ADD k 5", "TDIGEST.MIN k → 5"},

@@ -25,9 +25,12 @@ type Members struct {
 	// Positioned reports whether members are named by positions, which the SiteKey keeps beside the value.
 	Positioned bool
 	// ShapeID, if set, says that values merge only if they have the same shape, such as the same dimensions. Another shape counts as
-	// another type. Behind its tag, the name of each member begins with the ID. The name of the first kind ends there: that member is the
+	// another type, but see ShapeSize. Behind its tag, the name of each member begins with the ID. The name of the first kind ends there: that member is the
 	// shape itself, it is Monotonic, and each write notes it. The other members go with their shape.
 	ShapeID func(v Value) ShapeID
+	// ShapeSize orders the shapes. Of two concurrent ones the larger stays, because by time each write to an old value would undo its
+	// replacement, and sites that go on writing would each remove the other's value.
+	ShapeSize func(id ShapeID) uint64
 	// Get returns one member of the collection, by its whole name. The bytes are from k.Room.
 	Get func(k *Merger, v Value, name []byte) ledger.Value
 	// Each shows all members of the collection to Visitor.Visit.

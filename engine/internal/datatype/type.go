@@ -110,6 +110,7 @@ func (t *Type) check() error {
 	need("Members.Get", m.Get != nil || !collection)
 	need("Members.Each", m.Each != nil || !collection)
 	need("Members.Apply", m.Apply != nil)
+	need("Members.ShapeSize", m.ShapeID == nil || m.ShapeSize != nil)
 	need("a Monotonic first kind of members", m.ShapeID == nil || len(m.Kinds) > 0 && m.Kinds[0].Monotonic)
 	for i, kind := range m.Kinds {
 		need("MemberKind.Tag", kind.Tag != 0)

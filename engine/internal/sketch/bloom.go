@@ -18,6 +18,8 @@ import (
 type bloom struct{ value }
 
 const (
+	shapeHashAt, shapeBytesAt = 0, 4
+
 	shapeLayersAt = shapeIDBytes
 	descriptionAt = shapeLayersAt + 4
 )
@@ -189,24 +191,27 @@ func (f *bloom) layerHas(l layer, offset int, h itemHash) bool {
 	return true
 }
 
-func (f *bloom) has(h itemHash) bool { return f.layersHave(f.description().layers(), h) }
+func (f *bloom) has(h itemHash) bool { return f.layerWith(h, f.description().layers()) >= 0 }
 
-// layersHave reports whether one of the first layers has an item. It begins with the last of them, which holds most items.
-func (f *bloom) layersHave(layers int, h itemHash) bool {
+// layerWith returns the number of one of the first layers that has an item, or -1. It begins with the last, which holds most items.
+func (f *bloom) layerWith(h itemHash, layers int) int {
 	d := f.description()
 	for i, offset := layers-1, d.offsetOf(layers); i >= 0; i-- {
 		l := d.layer(i)
 		if offset -= l.bytes(); f.layerHas(l, offset, h) {
-			return true
+			return i
 		}
 	}
-	return false
+	return -1
 }
 
-// appendBits appends the bits of the body that an item has in the last layer.
-func (d description) appendBits(dst []object.Bit, h itemHash) []object.Bit {
-	l := d.lastLayer()
-	firstBit, usedBits := 8*uint64(d.offsetOf(d.layers()-1)), newModulus(l.usedBits())
+// usualHashesMax is for how many bits of an item a command has room on its stack.
+const usualHashesMax = 16
+
+// appendBits appends the bits of the body that an item has in a layer.
+func (d description) appendBits(dst []object.Bit, number int, h itemHash) []object.Bit {
+	l := d.layer(number)
+	firstBit, usedBits := 8*uint64(d.offsetOf(number)), newModulus(l.usedBits())
 	for range l.hashes() {
 		dst = append(dst, object.Bit{Number: firstBit + usedBits.remainderOf(h.first)})
 		h.first += h.step
@@ -218,31 +223,41 @@ func (d description) appendBits(dst []object.Bit, h itemHash) []object.Bit {
 //
 // The item's bits in the last layer are located once, for testing and for setting. Locating is most of the work of BF.MADD.
 func (f *bloom) add(c *shard.Call, item []byte) (added bool, err error) {
-	const usualHashesMax = 16
 	d := f.description()
-	h := d.hash(item)
-	itemBits := d.appendBits(make([]object.Bit, 0, usualHashesMax), h)
-	if f.body.HasBits(itemBits) || f.layersHave(d.layers()-1, h) {
+	h, last := d.hash(item), d.layers()-1
+	itemBits, found := d.appendBits(make([]object.Bit, 0, usualHashesMax), last, h), last
+	if !f.body.HasBits(itemBits) {
+		found = f.layerWith(h, last)
+	}
+	if found >= 0 {
+		// Between sites the item is written all the same, or a DEL elsewhere would take it from a filter that stays.
+		f.observeAgain(c)
+		f.announceItem(found, h)
 		return false, nil
 	}
-	if last := d.lastLayer(); last.items() >= last.capacity() {
+	if l := d.layer(last); l.items() >= l.capacity() {
 		if err := f.grow(c, d.layers()+1); err != nil {
 			return false, err
 		}
 		return f.add(c, item) // The new layer is empty, and has room.
 	}
 	f.change()
-	d = f.description()
-	number := d.layers() - 1
-	if f.observer != nil {
-		offset := d.offsetOf(number)
-		for _, bit := range itemBits {
-			f.announce(bloomPart(number, int(bit.Number/8)-offset), 0)
-		}
-	}
+	f.announceItem(last, h)
 	f.body.SetBits(itemBits)
-	f.setItems(number, min(d.lastLayer().items()+1, math.MaxInt64))
+	f.setItems(last, min(f.description().layer(last).items()+1, math.MaxInt64))
 	return true, nil
+}
+
+// announceItem tells the observer, if there is one, of the parts of a layer that have an item's bits.
+func (f *bloom) announceItem(number int, h itemHash) {
+	if f.observer == nil {
+		return
+	}
+	d := f.description()
+	offset := d.offsetOf(number)
+	for _, bit := range d.appendBits(make([]object.Bit, 0, usualHashesMax), number, h) {
+		f.announce(bloomPart(number, int(bit.Number/8)-offset), 0)
+	}
 }
 
 // setItems sets the count of a layer's items.
@@ -260,7 +275,7 @@ func (f *bloom) setItems(number int, items uint64) {
 func (f *bloom) grow(c *shard.Call, layers int) error {
 	d, err := f.description().grownTo(layers)
 	if err == nil {
-		err = reserve(c, d.bodyBytes(), d.bodyBytes()-f.description().bodyBytes())
+		err = reserve(c, f.id, d.bodyBytes(), d.bodyBytes()-f.description().bodyBytes())
 	}
 	if err == nil {
 		f.change()

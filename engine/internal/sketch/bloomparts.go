@@ -13,7 +13,7 @@ import (
 
 // The shape of a Bloom filter is its description without items, and without the last layers that follow from those before them. That
 // leaves one layer, unless a Redis with another rule or another logarithm has made the filter. So the shape stays as the filter grows,
-// and sites that grow the filter while they are apart add the same layers.
+// and sites that grow the filter while they are apart add the same layers. The shape's ID is its hash, and the bytes of its layers.
 //
 // A part is bloomPartBytes of a layer, without the zeros at its end. The last layer has a total even without items, so that every
 // site gets that layer.
@@ -22,8 +22,9 @@ var bloomParting = parting{
 	part: datatype.MemberKind{Name: "bits", Rule: unionOfBits, ValidBytes: func(part []byte) bool {
 		return len(part) > 0 && len(part) <= bloomPartBytes && part[len(part)-1] != 0
 	}},
-	isShape: func(shape []byte) bool { return description(shape).isValid() },
-	view:    func(v value) partedValue { return &bloom{v} },
+	isShape:   func(shape []byte) bool { return description(shape).isValid() },
+	shapeSize: func(id datatype.ShapeID) uint64 { return uint64(fields(id[:]).uint32(shapeBytesAt)) },
+	view:      func(v value) partedValue { return &bloom{v} },
 	create: func(k *datatype.Merger, shape []byte) {
 		k.Run([]byte(bloomLoadChunk), []byte{'0' + headerPosition}, shape)
 	},
@@ -99,7 +100,8 @@ func (d description) blank() blank {
 		layers--
 	}
 	header := append(make(fields, descriptionAt, descriptionAt+len(d)), d...)
-	header.setUint64(0, murmur.Hash64(d.appendShape(nil, layers), 0))
+	header.setUint32(shapeHashAt, murmur.Hash32(d.appendShape(nil, layers), 0))
+	header.setUint32(shapeBytesAt, uint32(min(d.offsetOf(layers), bodyBytesMax)))
 	header.setUint32(shapeLayersAt, uint32(layers))
 	return blank{header, d.bodyBytes()}
 }

@@ -109,7 +109,10 @@ func loadCountMin(m *rdb.ModuleReader, to *loader) (fields, error) {
 var countMinParting = parting{
 	name: "countmin", tags: "LMN", write: "CMS.WRITE", part: counterKind("cell", math.MaxUint32),
 	isShape: func(shape []byte) bool { return len(shape) == shapeIDBytes },
-	view:    func(v value) partedValue { return &countMin{v} },
+	shapeSize: func(id datatype.ShapeID) uint64 {
+		return uint64(fields(id[:]).uint32(widthAt)) * uint64(fields(id[:]).uint32(depthAt))
+	},
+	view: func(v value) partedValue { return &countMin{v} },
 	create: func(k *datatype.Merger, shape []byte) {
 		decimal := func(at int) []byte { return strconv.AppendUint(nil, uint64(fields(shape).uint32(at)), 10) }
 		k.Run([]byte(countMinByDimensions), decimal(widthAt), decimal(depthAt))

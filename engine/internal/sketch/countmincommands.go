@@ -255,7 +255,7 @@ func countMinMerge(c *shard.Call) error {
 	b := blankCountMin(uint64(destination.width()), uint64(destination.depth()))
 	sources, err := openSources(c, b.header[:shapeIDBytes])
 	if err == nil {
-		err = reserve(c, b.bodyBytes, b.bodyBytes)
+		err = reserve(c, object.CountMin, b.bodyBytes, b.bodyBytes)
 	}
 	if err != nil {
 		return err

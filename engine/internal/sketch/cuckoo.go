@@ -186,7 +186,7 @@ func (f *cuckoo) grow(c *shard.Call) error {
 		return errCuckooFull
 	}
 	bytes := h.bodyBytes(h.layers() + 1)
-	if err := reserve(c, bytes, bytes-h.bodyBytes(h.layers())); err != nil {
+	if err := reserve(c, f.id, bytes, bytes-h.bodyBytes(h.layers())); err != nil {
 		return err
 	}
 	f.change()

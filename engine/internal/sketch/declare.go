@@ -125,7 +125,7 @@ func (l *loader) append(array []byte) error {
 		return nil
 	}
 	if c := l.builder.Call; c.Client != nil && c.Client.Session != nil { // RESTORE, whose payload may be compressed
-		if err := reserve(c, l.bodyBytes, len(array)); err != nil {
+		if err := reserve(c, l.of.id, l.bodyBytes, len(array)); err != nil {
 			return err
 		}
 	}

@@ -33,6 +33,17 @@ const (
 	numberBytes  = 4
 )
 
+// partsOf is how many parts a body has at most. It is 0 for a type that merges as a whole.
+func partsOf(id object.Type, bodyBytes int) int {
+	switch id {
+	case object.Bloom:
+		return bodyBytes / bloomPartBytes
+	case object.CountMin:
+		return bodyBytes / cellBytes
+	}
+	return 0
+}
+
 // A memberID names a total or a part of a value.
 type memberID struct {
 	kind   int
@@ -53,9 +64,10 @@ type parting struct {
 	// tags are those of the three kinds. The first is the lowest, so that a merge meets the shape first.
 	tags string
 	// part lacks Tag and ValidName.
-	part    datatype.MemberKind
-	isShape func(shape []byte) bool
-	view    func(v value) partedValue
+	part      datatype.MemberKind
+	isShape   func(shape []byte) bool
+	shapeSize func(id datatype.ShapeID) uint64
+	view      func(v value) partedValue
 	// create runs the command that makes a blank value of a shape.
 	create func(k *datatype.Merger, shape []byte)
 	write  string
@@ -99,7 +111,7 @@ func (p *parting) members(d *declaration) datatype.Members {
 		kinds[i].Tag, kinds[i].ValidName = p.tags[i], func(name []byte) bool { return len(name) == nameBytes }
 	}
 	return datatype.Members{
-		Name: p.name, Kinds: kinds, Apply: p.apply,
+		Name: p.name, Kinds: kinds, Apply: p.apply, ShapeSize: p.shapeSize,
 		ShapeID: func(stored datatype.Value) datatype.ShapeID { return datatype.ShapeID(open(stored).header) },
 		Get: func(k *datatype.Merger, stored datatype.Value, name []byte) ledger.Value {
 			v := open(stored)

@@ -23,7 +23,7 @@ type value struct {
 	body   object.Blocks
 
 	changing bool
-	// observer is told of the members that change, as at a site. It is nil until change, and as a rule afterwards.
+	// observer is told of the members that change, as at a site. It is nil until observe, and as a rule afterwards.
 	observer object.MemberObserver
 	// announced has the members that the observer knows of.
 	announced map[memberID]bool
@@ -81,7 +81,7 @@ type blank struct {
 
 // create gives the command's first key a new value, unless its memory cannot be had.
 func (v *value) create(c *shard.Call, id object.Type, b blank) error {
-	if err := reserve(c, b.bodyBytes, b.bodyBytes); err != nil {
+	if err := reserve(c, id, b.bodyBytes, b.bodyBytes); err != nil {
 		return err
 	}
 	v.open(c.DB.Create(c.Key(), id, object.Raw, rootOf(id, b.header), 0), id)
@@ -95,9 +95,12 @@ func rootOf(id object.Type, header []byte) []byte {
 }
 
 // reserve precedes the growth of a body by addedBytes, to bodyBytes.
-func reserve(c *shard.Call, bodyBytes, addedBytes int) error {
+func reserve(c *shard.Call, id object.Type, bodyBytes, addedBytes int) error {
 	if bodyBytes > bodyBytesMax {
 		return errTooLarge
+	}
+	if err := c.ExchangeRefusal(c.Key(), partsOf(id, bodyBytes)); err != nil {
+		return err
 	}
 	return c.ReserveGrowth(object.BlocksBytes(bodyBytes), object.BlocksBytes(addedBytes))
 }
@@ -119,10 +122,22 @@ func (v *value) change() {
 }
 
 func (v *value) beginChange() {
-	v.changing, v.observer = true, v.home.Change()
-	if v.header = v.home.Root()[headerAt(v.id):]; v.observer != nil {
+	v.changing = true
+	v.observe(v.home.Change())
+}
+
+// observeAgain is change for a write that leaves the value of the command's first key as it is.
+func (v *value) observeAgain(c *shard.Call) {
+	if !v.changing && v.observer == nil {
+		v.observe(c.ObserveAgain(c.Key()))
+	}
+}
+
+// observe lets an observer, which may be nil, hear of the members that are written from now on.
+func (v *value) observe(observer object.MemberObserver) {
+	if v.observer, v.header = observer, v.home.Root()[headerAt(v.id):]; observer != nil {
 		// The first member is the whole value or its shape. Each write names it, so that the write outlives a removal elsewhere.
-		v.observer.Member(&object.MemberChange{Fate: object.Changes, Member: object.ElementOf(v.appendShapeID(nil))})
+		observer.Member(&object.MemberChange{Fate: object.Changes, Member: object.ElementOf(v.appendShapeID(nil))})
 	}
 }
 

@@ -1,6 +1,8 @@
 package sites
 
 import (
+	"strconv"
+	"strings"
 	"testing"
 
 	"hyperkv/internal/testkit"
@@ -33,4 +35,30 @@ func TestSketchesWaitForTheUpgradeOfAnOlderSite(t *testing.T) {
 	today.await("1) (integer) 1\n2) (integer) 1", "BF.MEXISTS", "seen", "a", "b")
 	today.await("1) (integer) 7", "CMS.QUERY", "counts", "a")
 	agree(all...)
+}
+
+func TestSitesTakeOnlySketchesThatTheyCanExchange(t *testing.T) {
+	const bystanders, items = 2000, 100_000
+	all := startSites(t, 2, "--max-memory", "256mb", "--eviction-policy", "allkeys-lru")
+	here, there := all[0], all[1]
+	here.await("OK", "CMS.INITBYDIM", "hour", "26000", "5") // just within the limit
+	for _, command := range []string{"CMS.INITBYDIM wide 27000 5", "CMS.INITBYPROB wide 0.00001 0.01", "BF.RESERVE wide 0.01 30000000"} {
+		if reply := testkit.Ask(t, here, strings.Fields(command)...); !strings.Contains(reply, "OOM sites need up to") {
+			t.Errorf("%s is answered with %s", command, reply)
+		}
+	}
+
+	here.fill("k", bystanders)
+	for from := 0; from < items; from += 1000 {
+		command := []string{"CMS.INCRBY", "hour"}
+		for item := range 1000 {
+			command = append(command, strconv.Itoa(from+item), "1")
+		}
+		testkit.Must(t, here, command...)
+	}
+	here.do("CMS.INITBYDIM total 26000 5")
+	here.do("CMS.MERGE total 2 total hour")
+	there.await("(integer) "+strconv.Itoa(items), "CMS.INFO", "total")
+	agree(all...)
+	testkit.Expect(t, there, "(integer) "+strconv.Itoa(bystanders+2), "DBSIZE")
 }
