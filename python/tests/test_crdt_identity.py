@@ -746,6 +746,13 @@ class TwoSites(unittest.TestCase):
         one.stop()
         shutil.copytree(folder, backup, dirs_exist_ok=True)
         one.start()
+
+        def is_confirmed() -> bool:
+            one.client.set("{restored}probe", 1)
+            return "text written by 1.0@" in str(one.client.execute_command("CRDT.DEBUG", "{restored}probe"))
+
+        # Until its peer confirms it, a site writes under a random ID, which one restore in 63 draws again: see site-rejoin.md.
+        eventually(is_confirmed)
         count()
         self.converge("restored")
         one.stop()
