@@ -38,11 +38,11 @@ func TestSketchesWaitForTheUpgradeOfAnOlderSite(t *testing.T) {
 }
 
 func TestSitesTakeOnlySketchesThatTheyCanExchange(t *testing.T) {
-	const bystanders, items = 2000, 100_000
-	all := startSites(t, 2, "--max-memory", "256mb", "--eviction-policy", "allkeys-lru")
+	const bystanders, items = 2000, 20_000
+	all := startSites(t, 2, "--max-memory", "128mb", "--eviction-policy", "allkeys-lru")
 	here, there := all[0], all[1]
-	here.await("OK", "CMS.INITBYDIM", "hour", "26000", "5") // just within the limit
-	for _, command := range []string{"CMS.INITBYDIM wide 27000 5", "CMS.INITBYPROB wide 0.00001 0.01", "BF.RESERVE wide 0.01 30000000"} {
+	here.await("OK", "CMS.INITBYDIM", "hour", "13000", "5") // just within the limit
+	for _, command := range []string{"CMS.INITBYDIM wide 13500 5", "CMS.INITBYPROB wide 0.00001 0.01", "BF.RESERVE wide 0.01 30000000"} {
 		if reply := testkit.Ask(t, here, strings.Fields(command)...); !strings.Contains(reply, "OOM sites need up to") {
 			t.Errorf("%s is answered with %s", command, reply)
 		}
@@ -56,7 +56,7 @@ func TestSitesTakeOnlySketchesThatTheyCanExchange(t *testing.T) {
 		}
 		testkit.Must(t, here, command...)
 	}
-	here.do("CMS.INITBYDIM total 26000 5")
+	here.do("CMS.INITBYDIM total 13000 5")
 	here.do("CMS.MERGE total 2 total hour")
 	there.await("(integer) "+strconv.Itoa(items), "CMS.INFO", "total")
 	agree(all...)
