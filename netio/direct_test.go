@@ -34,8 +34,10 @@ func TestDirectUntilItIsBusy(t *testing.T) {
 	direct(2, "after a few commands")
 	ask(t, chatty, "x", "x")
 	direct(1, "after many")
-	ask(t, greedy, "long", long)
+	// The client reads only afterwards. While it reads, the kernel may take the whole reply in one call, and nothing is staged.
+	ask(t, greedy, "long", "")
 	direct(0, "after a long reply")
+	ask(t, greedy, "", long)
 	ask(t, chatty, "y", "y")
 	ask(t, greedy, "y", "y")
 }
