@@ -107,6 +107,7 @@ func (l *Log) keep(from, to int) {
 
 // DropBefore forgets the entries before an index, but for the last of them that fit into spareBytes.
 func (l *Log) DropBefore(index uint64, spareBytes int64) error {
+	defer l.store.reclaimSoon()
 	return l.store.change(func() {
 		n := int(min(max(index, l.first), l.end()) - l.first)
 		for ; n > 0 && spareBytes >= int64(l.places[n-1].Bytes); n-- {

@@ -16,17 +16,31 @@ const (
 	wasteSegments = 2
 )
 
-// tidy removes old segments while the files hold too much, and prepares the next one.
+// tidy reclaims, and prepares the next segment.
 func (s *Store) tidy() error {
+	err := s.reclaim()
+	if err == nil && s.awaitedSyncs.Swap(0) >= preparingSyncs {
+		_ = s.wal.Prepare() // a full disk is an error when the room is needed
+	}
+	return err
+}
+
+// reclaimSoon asks for reclaim ahead of the next tidy, since a second of writes can fill a small disk.
+func (s *Store) reclaimSoon() {
+	select {
+	case s.dropped <- struct{}{}:
+	default:
+	}
+}
+
+// reclaim removes old segments while the files hold too much.
+func (s *Store) reclaim() error {
 	for began := s.wal.Appended(); ; {
 		end := s.wal.SecondSegment()
 		s.mu.Lock()
 		most, logs := wasteFactor*s.Bytes()+wasteSegments*int64(s.o.SegmentBytes), slices.Collect(maps.Values(s.logs))
 		s.mu.Unlock()
 		if end == 0 || end > began || s.wal.Bytes() <= most {
-			if s.awaitedSyncs.Swap(0) >= preparingSyncs {
-				_ = s.wal.Prepare() // a full disk is an error when the room is needed
-			}
 			return nil
 		}
 		for _, l := range logs {

@@ -47,6 +47,7 @@ type Store struct {
 	wal     *wal.Log
 	checked *wal.Reader // in place of wal, during a check
 	closing chan struct{}
+	dropped chan struct{} // a group has dropped entries, so that segments may be superfluous
 	upkeep  sync.WaitGroup
 
 	liveBytes    atomic.Int64              // of the records of all entries
@@ -65,15 +66,15 @@ type Store struct {
 func Open(o Options) (*Store, error) {
 	o.SegmentBytes = min(cmp.Or(o.SegmentBytes, 64<<20), 1<<30)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	s := &Store{o: o, logs: map[uint16]*Log{}, closing: make(chan struct{})}
+	s := &Store{o: o, logs: map[uint16]*Log{}, closing: make(chan struct{}), dropped: make(chan struct{}, 1)}
 	if err := s.recover(); err != nil {
 		if s.wal != nil {
 			s.wal.Abandon()
 		}
 		return nil, fmt.Errorf("open the Raft log in %s: %w", o.Dir, err)
 	}
-	s.repeat(s.sync)
-	s.repeat(s.tidy)
+	s.repeat(s.sync, nil, nil)
+	s.repeat(s.tidy, s.dropped, s.reclaim)
 	return s, nil
 }
 
@@ -129,17 +130,20 @@ func (s *Store) recover() error {
 	return s.writeBoot(bootPrefix + s.o.Boot)
 }
 
-// repeat does a chore until the store is closed. The next change tells of an error.
-func (s *Store) repeat(chore func() error) {
+// repeat does a chore once a second, and another at each signal, until the store is closed. The next change tells of an error.
+func (s *Store) repeat(chore func() error, signal <-chan struct{}, onSignal func() error) {
 	s.upkeep.Go(func() {
 		for tick := time.Tick(syncEvery); ; {
+			due := chore
 			select {
 			case <-s.closing:
 				return
 			case <-tick:
-				if s.fail(chore()) != nil {
-					return
-				}
+			case <-signal:
+				due = onSignal
+			}
+			if s.fail(due()) != nil {
+				return
 			}
 		}
 	})

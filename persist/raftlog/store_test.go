@@ -172,6 +172,23 @@ func TestQuietGroupHoldsNoSegments(t *testing.T) {
 	})
 }
 
+// No time passes in the bubble, so the chore of each second has no part in this.
+func TestDroppedEntriesFreeTheirSegmentsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := frail.New()
+		s := open(t, d, "a")
+		defer s.Abandon()
+		for index := uint64(1); index <= 500; index++ {
+			must(t, s.Log(1).Append(index, make([]byte, 1000)))
+		}
+		must(t, s.Log(1).DropBefore(500, 0))
+		synctest.Wait()
+		if names, _ := d.List("raft"); len(names) > 8 {
+			t.Errorf("%d files hold one entry", len(names))
+		}
+	})
+}
+
 func TestWhichEndsAreLapses(t *testing.T) {
 	f := func(what, before, after string, end func(*frail.Disk, *raftlog.Store), want bool) {
 		t.Helper()
