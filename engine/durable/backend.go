@@ -162,9 +162,11 @@ func (a *anchor) Flushed(p tiering.Place) {
 	if a.data.requireOwnFiles() != nil || a.data.backend.VerifyFiles() != nil { // a start would not find the checkpoint
 		return
 	}
-	if err := a.data.dropLogBefore(p.Position, a.data.journal.Load()); err != nil {
+	j := a.data.journal.Load()
+	if err := a.data.dropLogBefore(p.Position, j); err != nil {
 		a.data.log.Warn("what a checkpoint has made superfluous could not be removed", "err", err)
 	}
+	a.data.noteRewrite(j)
 }
 
 // dropLogBefore drops what nobody needs of a log, which is open unless j is nil.

@@ -87,7 +87,8 @@ type Data struct {
 	// base is the tiering.Place.Base of the next checkpoint. The saver's; it changes only while the backend is unanchored.
 	base uint64
 
-	lag lagWatch
+	lag    lagWatch
+	budget logBudget
 
 	refusing sync.Mutex // guards applied
 	applied  resp.Error // what the engine answers to writes; empty as a rule
@@ -146,6 +147,7 @@ func New(e *engine.Engine, o Options) *Data {
 		claim:   datadir.NewClaim(datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: o.By}),
 		changed: make(chan struct{}, 1), settling: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{})}
 	d.saver, d.files = newSaver(d), d.newGuard()
+	d.budget.allowanceBytes.Store(unlimitedBytes)
 	d.policy.Store(int32(policies[e.Params.String("appendfsync")]))
 	e.Params.OnChange("appendfsync", func(value string) error {
 		d.policy.Store(int32(policies[value]))
@@ -295,7 +297,7 @@ func (d *Data) journalOptions() journal.Options {
 			return &player{replayer: replayer, engine: d.engine, refused: d.onRejected,
 				budget: budget, gatherBytes: budget.gatherBytes(shards)}
 		},
-		Committed: d.roundEnded,
+		Committed: d.roundEnded, Reserved: d.spendBudget,
 		Blocks: func() {
 			d.engine.Shards.LongAhead()
 			time.Sleep(governorTakes)
@@ -460,10 +462,11 @@ func (d *Data) failed(j *journal.Journal, err error) Ticket {
 // failurePoll is how often it is looked whether the journal works again.
 const failurePoll = 100 * time.Millisecond
 
-// watch refuses writes while they cannot be kept, and holds them while the journal lags.
+// watch refuses writes while they cannot be kept, and holds them while the journal lags or has spent its budget.
 func (d *Data) watch() {
 	defer close(d.done)
 	defer d.engine.SetJournalLagging(false)
+	defer d.budget.allowanceBytes.Store(unlimitedBytes)
 	tick := clock.NewTicker(failurePoll)
 	defer tick.Stop()
 	for {
@@ -474,7 +477,7 @@ func (d *Data) watch() {
 		case <-d.stop:
 			return
 		}
-		d.applyRefusal()
+		d.reviewBudget(d.applyRefusal() != "")
 		d.reviewLag()
 		d.reviewFlush()
 	}

@@ -323,6 +323,7 @@ func (s *saver) makeRoom() error {
 
 // AwaitRoom returns when a replica may apply more of its primary's writes, or when ctx ends. It bounds the memory of what has
 // not reached the disk: a slow journal and a failed backend pause the replica, and a failed journal is given up.
+// The replica also pauses while the journal has spent its budget.
 // One goroutine at a time calls it, with the bytes that it has applied since the last call.
 func (d *Data) AwaitRoom(ctx context.Context, appliedBytes int) error {
 	if d.appliedBytes += appliedBytes; d.backend.Failed() == nil {
@@ -335,7 +336,9 @@ func (d *Data) AwaitRoom(ctx context.Context, appliedBytes int) error {
 				d.saver.kick()
 			}
 		} else if d.backend.Failed() == nil || d.appliedBytes <= unwrittenBytesMax {
-			return nil
+			if !d.budget.spent() {
+				return nil
+			}
 		} else if !logged {
 			logged = true
 			d.log.Warn("replication pauses until the storage backend can be written")

@@ -49,7 +49,7 @@ func (d *Data) wakeWatch() {
 	}
 }
 
-// reviewLag holds writes while the journal lags. Called by watch.
+// reviewLag holds writes while the journal lags, or has spent its budget. Called by watch.
 func (d *Data) reviewLag() {
 	j := d.journal.Load()
 	if g := d.lag.newest.Load(); g != nil {
@@ -57,7 +57,7 @@ func (d *Data) reviewLag() {
 			d.lag.newest.CompareAndSwap(g, nil)
 		}
 	}
-	lagging := j != nil && j.Lagging()
+	lagging := j != nil && j.Lagging() || d.budget.spent()
 	if !lagging {
 		d.lag.since.Store(nil)
 	} else if d.lag.since.CompareAndSwap(nil, new(time.Now())) {

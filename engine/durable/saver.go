@@ -105,6 +105,7 @@ func (s *saver) begin() {
 // loaded notes which snapshot the data came from.
 func (s *saver) loaded(m *snapshots.Manifest) {
 	s.deleted.snapshot = m
+	s.d.budget.noteSnapshot(m.Bytes, s.d.engine.Shards.Bytes())
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.now.Last, s.now.LastBytes, s.now.Loaded = time.UnixMilli(m.Created), m.Bytes, m.Keys
@@ -580,6 +581,8 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	if err != nil {
 		return m, 0, err
 	}
+	d.budget.writer.Store(w)
+	defer d.budget.writer.Store(nil)
 	j := d.journal.Load()
 	if role == replacesLog {
 		j = nil
@@ -597,10 +600,10 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	if j != nil {
 		j.Rotate()
 	}
-	var created int64
+	var created, datasetBytes int64
 	var mark any
 	_, err = snapshot.Take(ctx, e, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: func(c *shard.Call) {
-		created, dirty = e.NowMillis(), c.Dirty()
+		created, dirty, datasetBytes = e.NowMillis(), c.Dirty(), e.Shards.Bytes()
 		mark = s.mark()
 		s.mu.Lock()
 		s.now.KeysAtCut = c.KeyCount()
@@ -643,6 +646,8 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	}
 	s.marked.Store(&mark)
 	s.deleted.snapshot = &m
+	d.budget.noteSnapshot(m.Bytes, datasetBytes)
+	d.budget.writer.Store(nil) // from here on the budget keeps room for the next snapshot
 	if role != replacesLog {
 		s.tidy(store, j)
 	}
@@ -652,12 +657,21 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 // tidy removes old snapshots, and what of the journal only they needed. What cannot be
 // removed is only room that is taken.
 func (s *saver) tidy(store *snapshots.Store, j *journal.Journal) {
-	kept, err := store.Keep(int(s.d.engine.Params.Int("snapshot_keep")))
-	if err == nil && len(kept) > 0 && !s.d.checkpointed() {
-		err = s.d.dropLogBefore((*journal.Position)(kept[len(kept)-1].Journal), j)
+	d := s.d
+	kept, err := store.Keep(int(d.engine.Params.Int("snapshot_keep")))
+	for err == nil && len(kept) > 0 && !d.checkpointed() {
+		oldest := kept[len(kept)-1]
+		if err = d.dropLogBefore((*journal.Position)(oldest.Journal), j); err != nil || len(kept) == 1 || !d.crowdsDisk(j) {
+			break
+		}
+		d.log.Warn("the disk has no room for snapshot_keep snapshots and their AOF: the oldest is deleted", "number", oldest.Number)
+		kept, err = store.Keep(len(kept) - 1)
 	}
 	if err != nil {
-		s.d.log.Warn("what a snapshot has made superfluous could not be removed", "err", err)
+		d.log.Warn("what a snapshot has made superfluous could not be removed", "err", err)
+	}
+	if !d.checkpointed() {
+		d.noteRewrite(j)
 	}
 }
 

@@ -95,7 +95,6 @@ const (
 	exitOnLock
 	quotaBySlots
 	fullCopy
-	olderSnapshots
 	slowReplica
 	largeRecords
 	largePartition
@@ -112,7 +111,6 @@ var exceptions = []exception{
 	exitOnFullDisk:      {"", "volume always|nodes", "durability.md", "a running server exits instead"},
 	exitAtFirstStart:    {"", "backend disaster full-disk", "reference/durability.md", "A first start that cannot create its backend fails"},
 	exitOnLock:          {"", "backup", "troubleshooting.md", "another process uses it"},
-	olderSnapshots:      {"", "advised aof memory !nodes", "reference/durability.md", "deletes the older ones with their AOF"},
 	fullCopy:            {"", "tight links", "reference/storage.md", "replicas and followers still apply all writes"},
 	quotaBySlots:        {"", "tenant nodes hot|few", "reference/tenants.md", "also if a hash tag puts all keys there"},
 	slowReplica:         {"", "replicated|followed outage|disaster", "reference/memory.md", "output for slow replicas"},

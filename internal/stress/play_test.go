@@ -157,9 +157,6 @@ func (w *world) churn() bool {
 	const keys, size = 32, 64 * kib
 	c := w.entrances()[0].connect(w.ctx)
 	defer c.close()
-	for _, s := range w.members() {
-		s.hadFullDisk = s.hadFullDisk || w.has(exceptions[olderSnapshots].in)
-	}
 	written := 0
 	for deadline := time.Now().Add(loadTimeMax); written*size < 5*memoryBytes && time.Now().Before(deadline); {
 		batch := make([]command, keys)

@@ -37,7 +37,7 @@ type server struct {
 	isJudged, isLost atomic.Bool
 	// holds counts the events that keep the server down.
 	holds int
-	// isStopping says that the process was sent SIGTERM, and hadFullDisk that an event or churn may have filled the disk.
+	// isStopping says that the process was sent SIGTERM, and hadFullDisk that an event has filled the disk.
 	isStopping  bool
 	hadFullDisk bool
 	started     time.Time

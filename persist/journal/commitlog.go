@@ -25,6 +25,8 @@ import (
 type commitLog struct {
 	log atomic.Pointer[wal.Log] // nil as long as it is not needed
 	off atomic.Bool             // it cannot be written at present; set back by superfluous
+	// bytesMax is the size from which the commit log takes no more copies, or 0 for none.
+	bytesMax atomic.Int64
 
 	// Of who commits.
 	copy, changed []byte // memory for the next records
@@ -53,7 +55,7 @@ func (j *Journal) commit() (err error) {
 		return nil
 	}
 	shared := false
-	if j.Policy() == Always && !j.commits.off.Load() {
+	if j.Policy() == Always && j.commits.hasRoom() {
 		shared, err = j.share(now)
 	}
 	if err == nil && !shared {
@@ -137,6 +139,14 @@ func (j *Journal) commitLog() (*wal.Log, error) {
 		j.commits.log.Store(l)
 	}
 	return l, err
+}
+
+// BoundCommitLog bounds the commit log, which otherwise holds a second of writes. At the bound, each log is synced by itself.
+func (j *Journal) BoundCommitLog(bytes int64) { j.commits.bytesMax.Store(max(bytes, 1)) }
+
+func (c *commitLog) hasRoom() bool {
+	l, bytesMax := c.log.Load(), c.bytesMax.Load()
+	return !c.off.Load() && (l == nil || bytesMax == 0 || l.Bytes() < bytesMax)
 }
 
 // noCommitLog lets logs be synced by themselves for a while.

@@ -189,6 +189,30 @@ func TestNoRoomForTheCommitLog(t *testing.T) {
 	}
 }
 
+// At its bound the commit log stops growing, and a loss of power still costs nothing.
+func TestBoundedCommitLog(t *testing.T) {
+	for seed := range uint64(20) {
+		d := frail.New()
+		j, _, _ := open(t, d, 3)
+		units := commitUnits(t, j, 3, 0, 10)
+		bytes := j.commits.log.Load().Bytes()
+		j.BoundCommitLog(bytes)
+		units = append(units, commitUnits(t, j, 3, 10, 30)...)
+		if now := j.commits.log.Load().Bytes(); now > bytes {
+			t.Fatalf("the commit log has grown from %d to %d bytes", bytes, now)
+		}
+		j.BoundCommitLog(1 << 30)
+		units = append(units, commitUnits(t, j, 3, 30, 50)...)
+		if j.commits.log.Load().Bytes() == bytes {
+			t.Fatal("the commit log is not used again")
+		}
+		j.halt()
+		d.Crash(rand.New(rand.NewPCG(seed, 14)))
+		_, _, w := open(t, d, 3)
+		check(t, "after the loss", units, w)
+	}
+}
+
 // A damaged commit log is refused and repaired as the others are; one that belongs to
 // nothing, too.
 func TestDamagedCommitLog(t *testing.T) {

@@ -67,6 +67,8 @@ type Options struct {
 	// Committed is called after the time of a ticket has come, on any goroutine. It
 	// must not block. Nil if nobody wants to know.
 	Committed func()
+	// Reserved is that of wal.Options, for all logs.
+	Reserved func(bytes int64)
 	// Blocks is called before a goroutine of the journal waits for the medium for longer
 	// than a sync of Always takes, once a second while there are writes. Go's scheduler
 	// may notice only after ten milliseconds that a processor is not in use meanwhile. Nil

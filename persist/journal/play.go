@@ -286,7 +286,8 @@ func (j *Journal) Enlist() error {
 }
 
 func (j *Journal) options(g generation, log int) wal.Options {
-	o := wal.Options{Disk: &j.logDisk, Dir: j.folder(g), Shard: log, Identity: j.identity, SegmentBytes: j.o.SegmentBytes, StagedBytes: j.o.StagedBytes}
+	o := wal.Options{Disk: &j.logDisk, Dir: j.folder(g), Shard: log, Identity: j.identity, SegmentBytes: j.o.SegmentBytes, StagedBytes: j.o.StagedBytes,
+		Reserved: j.o.Reserved}
 	if log == commitShard {
 		o.Only = kindCopy
 	} else if g.Linked {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"runtime"
 	"sync"
+	"sync/atomic"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -18,6 +19,7 @@ type Writer struct {
 	s     *Store
 	m     Manifest
 	files []*fileWriter
+	bytes atomic.Int64
 }
 
 // syncBytes is how much is written before it is synced: so that the disk is not asked for
@@ -41,6 +43,7 @@ func (s *Store) Begin(shards int) (*Writer, error) {
 			_ = w.Abort()
 			return nil, err
 		}
+		f.totalBytes = &w.bytes
 		w.files = append(w.files, f)
 	}
 	return w, nil
@@ -51,6 +54,9 @@ func (w *Writer) SetByPartition() { w.m.Version, w.m.ByPartition = siteVersion, 
 
 // Number is that of the snapshot.
 func (w *Writer) Number() uint64 { return w.m.Number }
+
+// Bytes is how much has been written so far. Any goroutine may call it.
+func (w *Writer) Bytes() int64 { return w.bytes.Load() }
 
 // Write adds a block of a shard. Different shards may write at once. A block of 0 keys is
 // allowed, one without bytes is not.
@@ -112,6 +118,8 @@ type fileWriter struct {
 	encoder *zstd.Encoder // shared by all files; nil: blocks are stored as they are
 	synced  int64
 	err     error
+	// totalBytes, unless it is nil, counts the bytes of all files.
+	totalBytes *atomic.Int64
 }
 
 // windowBytes is how far back a compressed block may refer, which is what compressing
@@ -145,7 +153,9 @@ func (w *fileWriter) append(p []byte) error {
 		return w.err
 	}
 	_, w.err = w.file.WriteAt(p, w.made.Bytes)
-	w.made.Bytes += int64(len(p))
+	if w.made.Bytes += int64(len(p)); w.totalBytes != nil {
+		w.totalBytes.Add(int64(len(p)))
+	}
 	if w.err == nil && w.made.Bytes-w.synced >= syncBytes {
 		w.synced = w.made.Bytes
 		w.err = w.file.Sync()

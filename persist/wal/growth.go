@@ -56,9 +56,15 @@ func (l *Log) extend(room int64) (err error) {
 		err = l.file.Reserve(room)
 	}
 	if err == nil {
-		l.room.Store(room)
+		l.noteReserved(room - l.room.Swap(room))
 	}
 	return err
+}
+
+func (l *Log) noteReserved(bytes int64) {
+	if l.o.Reserved != nil {
+		l.o.Reserved(bytes)
+	}
 }
 
 // trim gives back the unused room of the segment in use, which has ended. It needs writing.

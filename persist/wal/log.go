@@ -60,6 +60,8 @@ type Options struct {
 	Compact bool
 	// SpareDue, unless it is nil, is called by an append that has filled half of a segment. It must not block or use the log.
 	SpareDue func()
+	// Reserved, unless it is nil, is told of all disk space that the segments take. It must not block or use the log.
+	Reserved func(bytes int64)
 	// UnsyncedSegments, unless it is nil, counts the segments that have ended and stay open until the next Sync. Logs may share it.
 	UnsyncedSegments *atomic.Int64
 }
@@ -466,6 +468,7 @@ func (l *Log) begin(first uint64, length int) (err error) {
 		if err := l.ready.file.Reserve(int64(length)); err != nil {
 			return fmt.Errorf("reserve a segment of the log: %w", err)
 		}
+		l.noteReserved(int64(length - l.ready.length))
 	}
 	path := l.path(segmentName(l.o.Shard, first))
 	_, err = l.ready.file.WriteAt(segmentStart(l.o.Shard, first, l.o.Identity), 0)
@@ -498,7 +501,9 @@ func (l *Log) reserve(length int, write bool) (*spare, error) {
 	if s.file, err = l.o.Disk.Create(s.path); err != nil {
 		return nil, fmt.Errorf("reserve a segment of the log: %w", err)
 	}
-	err = s.file.Reserve(int64(length))
+	if err = s.file.Reserve(int64(length)); err == nil {
+		l.noteReserved(int64(length))
+	}
 	if write {
 		zeros := make([]byte, min(length, 1<<20))
 		for at := 0; at < length && err == nil; at += len(zeros) {

@@ -1,0 +1,188 @@
+package durable
+
+import (
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"hyperkv/engine"
+	"hyperkv/internal/diskspace"
+	"hyperkv/persist/datadir"
+	"hyperkv/persist/journal"
+	snapshots "hyperkv/persist/snapshot"
+)
+
+// A logBudget keeps the AOF from taking the disk space that its own rewrite needs. The AOF's room is its size and the free
+// space, less the space for the next snapshot or checkpoint. Safe for concurrent use.
+//
+//  1. An AOF that leaves less than two margins of its room crowds the disk. It is rewritten, whatever the rewrite threshold says.
+//  2. With less than one margin left, writers wait until the rewrite has made room.
+//  3. If the AOF still crowds the disk behind a new snapshot, older snapshots are deleted with their part of the AOF.
+//  4. The commit log, which only saves syncs, gets an eighth of the free space.
+//
+// Writers wait only for a rewrite that can help. So the budget does not apply to an AOF that is small, to a snapshot that
+// cannot fit, or after rewriteTriesMax rewrites in a row that failed or made no room. Then the disk fills: see fulldisk.go.
+type logBudget struct {
+	// allowanceBytes is how much the AOF may grow before writers wait. A review sets it, and each growth of the files lowers it:
+	// between two reviews, clients can write hundreds of megabytes.
+	allowanceBytes atomic.Int64
+	// writer belongs to the snapshot that is being written; nil as a rule.
+	writer atomic.Pointer[snapshots.Writer]
+	// warned says that the server log has told of waiting writers. Owned by Data.watch.
+	warned bool
+
+	mu sync.Mutex // guards what follows
+	// snapshotBytes is the size of the last snapshot, and datasetBytes what its data took of memory.
+	snapshotBytes, datasetBytes int64
+	// vainRewrites counts the rewrites in a row that left the AOF crowding the disk.
+	vainRewrites int
+	// pinnedBytes is the part of the AOF that rewrites do not remove, such as the part that a backup holds.
+	pinnedBytes int64
+}
+
+const (
+	// A margin is 1/marginParts of the AOF's room. It is at least marginBytesMin, which covers the writes that have run and are not
+	// written yet, or a new segment of the commit log.
+	marginParts, marginBytesMin = 8, 20 << 20
+	rewriteMargins, holdMargins = 2, 1
+	// rewriteTriesMax is 2 because a rewrite cannot remove what is written while it runs. Writers wait for most of the second.
+	rewriteTriesMax = 2
+	// unlimitedBytes is more than any disk has, and far from an overflow.
+	unlimitedBytes = 1 << 60
+)
+
+// A logRoom is one measurement of the AOF and its disk.
+type logRoom struct {
+	// logBytes is the AOF, and worthBytes the least AOF that is worth a rewrite.
+	logBytes, worthBytes int64
+	// spareBytes is the free space that the rewrite does not need. It may be negative.
+	spareBytes int64
+	// fits says that the rewrite has a chance.
+	fits bool
+}
+
+// until is how much the AOF may grow until only so many margins are left. It is negative beyond that size.
+func (r logRoom) until(margins int64) int64 {
+	marginBytes := max((r.logBytes+r.spareBytes)/marginParts, marginBytesMin)
+	return max(r.worthBytes-r.logBytes, r.spareBytes-margins*marginBytes)
+}
+
+// noteSnapshot tells the budget of a snapshot that was written or loaded.
+func (b *logBudget) noteSnapshot(snapshotBytes, datasetBytes int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.snapshotBytes, b.datasetBytes = snapshotBytes, datasetBytes
+}
+
+// rewriteBytes estimates how much disk space the next rewrite of an AOF takes, at least and at most.
+func (d *Data) rewriteBytes(logBytes int64) (least, most int64) {
+	b, datasetBytes := &d.budget, d.engine.Shards.Bytes()
+	if d.checkpointed() { // a checkpoint writes the values that have changed
+		return 0, min(logBytes, datasetBytes)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if datasetBytes < b.datasetBytes {
+		least = int64(float64(b.snapshotBytes) * float64(datasetBytes) / float64(b.datasetBytes))
+		return least, least
+	}
+	return b.snapshotBytes, b.snapshotBytes + min(logBytes, datasetBytes-b.datasetBytes)
+}
+
+// measureRoom measures an AOF of so many bytes.
+func (d *Data) measureRoom(j *journal.Journal, logBytes int64) logRoom {
+	logFolder, rewriteFolder := d.folder(datadir.Journal), d.folder(datadir.Snapshots)
+	least, most := d.rewriteBytes(logBytes)
+	r := logRoom{logBytes: logBytes, worthBytes: max(d.roomToOpen(), least/4)}
+	if d.checkpointed() {
+		rewriteFolder = d.folder(datadir.Backend)
+	} else if w := d.budget.writer.Load(); w != nil {
+		least, most = max(least-w.Bytes(), 0), max(most-w.Bytes(), 0)
+	}
+	r.spareBytes = min(diskspace.Free(logFolder), unlimitedBytes) - j.UnwrittenBytes()
+	if _, err := os.Stat(rewriteFolder); err != nil { // the first snapshot creates the folder
+		rewriteFolder = d.o.Config.DataDir
+	}
+	r.fits = diskspace.Free(rewriteFolder) >= least
+	if diskspace.Shared(logFolder, rewriteFolder) {
+		r.spareBytes -= most
+	}
+	return r
+}
+
+// rewritesItself reports whether the settings allow automatic rewrites.
+func (d *Data) rewritesItself() bool {
+	return d.engine.Params.Int("auto-aof-rewrite-percentage") != 0 && (d.checkpointed() || d.engine.SnapshotsEnabled())
+}
+
+// crowdsDisk reports whether the whole AOF, pinned or not, crowds the disk.
+func (d *Data) crowdsDisk(j *journal.Journal) bool {
+	return j != nil && d.rewritesItself() && d.measureRoom(j, j.Bytes()).until(rewriteMargins) < 0
+}
+
+// noteRewrite is called when the AOF has been dropped behind a snapshot or checkpoint, as far as that was possible.
+func (d *Data) noteRewrite(j *journal.Journal) {
+	b, vain := &d.budget, d.crowdsDisk(j)
+	defer d.wakeWatch()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !vain {
+		b.vainRewrites, b.pinnedBytes = 0, 0
+	} else if b.vainRewrites++; b.vainRewrites >= rewriteTriesMax {
+		b.pinnedBytes = j.Bytes()
+	}
+}
+
+// removableBytes is how much of an AOF a rewrite is expected to remove.
+func (b *logBudget) removableBytes(j *journal.Journal) int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	logBytes := j.Bytes()
+	if logBytes < b.pinnedBytes { // this is another journal
+		b.vainRewrites, b.pinnedBytes = 0, 0
+	}
+	return logBytes - b.pinnedBytes
+}
+
+// reviewBudget begins a rewrite that is due, and renews the allowance. Called by watch, behind applyRefusal.
+func (d *Data) reviewBudget(refused bool) {
+	b, j := &d.budget, d.journal.Load()
+	if j != nil {
+		j.BoundCommitLog(diskspace.Free(d.folder(datadir.Journal)) / marginParts)
+	}
+	state := d.saver.state() // before the measurement, so that a rewrite which ends meanwhile is not followed by a needless one
+	if j == nil || refused || state.Failures >= rewriteTriesMax && !d.checkpointed() || d.backend.Failed() != nil || !d.rewritesItself() {
+		b.allowanceBytes.Store(unlimitedBytes)
+		return
+	}
+	r := d.measureRoom(j, b.removableBytes(j))
+	if !r.fits {
+		b.allowanceBytes.Store(unlimitedBytes)
+		return
+	}
+	allowanceBytes := r.until(holdMargins)
+	b.allowanceBytes.Store(allowanceBytes)
+	if allowanceBytes < 0 && !b.warned {
+		d.log.Warn("the AOF has nearly filled the disk: writes wait for its rewrite", "aof_bytes", j.Bytes(),
+			"free_bytes", diskspace.Free(d.folder(datadir.Journal)))
+	}
+	b.warned = allowanceBytes < 0
+	switch {
+	case r.until(rewriteMargins) >= 0:
+	case d.checkpointed():
+		d.backend.HurryFlush()
+	case !state.Running:
+		_, _ = d.saver.enqueue(wanted{why: engine.SnapshotRewrite, scheduled: true}, false) // another snapshot may have begun meanwhile
+	}
+}
+
+// spendBudget is journal.Options.Reserved. It stops the writers itself, since a busy server may not run watch for a while.
+func (d *Data) spendBudget(bytes int64) {
+	if left := d.budget.allowanceBytes.Add(-bytes); left < 0 && left+bytes >= 0 {
+		d.engine.SetJournalLagging(true)
+		d.wakeWatch()
+	}
+}
+
+// spent reports whether writers have to wait for a rewrite.
+func (b *logBudget) spent() bool { return b.allowanceBytes.Load() < 0 }

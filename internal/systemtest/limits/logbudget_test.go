@@ -1,0 +1,120 @@
+//go:build linux
+
+package limits
+
+import (
+	"errors"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/systemtest"
+	"hyperkv/internal/testkit"
+	"hyperkv/persist/disk"
+	"hyperkv/persist/journal"
+)
+
+const (
+	// A crampedDisk has less room than two snapshots' AOFs take with the default settings.
+	crampedDisk = "128m"
+	// churnBytes is written, as fast as the server takes it, to keys that hold churnedBytes.
+	churnBytes, churnedBytes = 400 * mib, 4 * mib
+	writesWait               = "writes wait for its rewrite"
+)
+
+func (c *cell) startOnCrampedDisk(flags ...string) {
+	c.t.Helper()
+	c.dir = filepath.Join(systemtest.SmallDisk(c.t, crampedDisk), "data")
+	c.start(flags...)
+}
+
+func TestAOFLeavesRoomForItsRewrite(t *testing.T) {
+	for _, policy := range []string{"everysec", "always"} {
+		t.Run(policy, func(t *testing.T) {
+			forEachCell(t, func(t *testing.T, c *cell) {
+				if c.column == asNode {
+					t.Skip("a node has no AOF, and writers do not wait for its Raft snapshots")
+				}
+				c.startOnCrampedDisk("--aof-fsync-policy", policy, "--snapshot-keep", "5")
+				l := c.startLoad("key", churnBytes, churnedBytes)
+				l.succeeds(t)
+				c.recovers()
+				if strings.Contains(c.server.Log(), "no space left") {
+					t.Error("the disk has filled")
+				}
+				c.losesNothing(l)
+			})
+		})
+	}
+}
+
+func TestWritersWaitForASlowRewrite(t *testing.T) {
+	for _, column := range []column{inMemory, asReplica, asSite} {
+		t.Run(string(column), func(t *testing.T) {
+			c := newCell(t, column, 2)
+			c.startOnCrampedDisk()
+			next := "snapshot-000001-0000.hks"
+			if column == asReplica { // whose first snapshot holds the full synchronization
+				next = "snapshot-000002-0000.hks"
+			}
+			_, release := testkit.Hold(t, c.server.PID, "fsync,fdatasync", filepath.Join(c.dir, "snapshots", next))
+			l := c.startLoad("key", 160*mib, churnedBytes)
+			c.logNames(writesWait)
+			c.healthNames(diskStalled)
+			c.readsGoOn()
+			release()
+			l.succeeds(t)
+			if c.recovers(); strings.Contains(c.server.Log(), "no space left") {
+				t.Error("the disk has filled")
+			}
+			c.losesNothing(l)
+		})
+	}
+}
+
+// Where no rewrite can shorten the AOF, writers do not wait for one: they get the error of the full disk.
+func TestWritersDoNotWaitForAVainRewrite(t *testing.T) {
+	fills := func(t *testing.T, c *cell, rewritesMax int64) {
+		t.Helper()
+		l := c.startLoad("key", 136*mib, churnedBytes)
+		if <-l.done; l.refusals == 0 && l.broken == nil || errors.Is(l.broken, os.ErrDeadlineExceeded) {
+			t.Fatalf("%d of %d writes were answered (%v), and none refused", l.answered.Load(), l.writes, l.broken)
+		}
+		if rewrites := c.info("aof_rewrites"); rewrites > rewritesMax {
+			t.Errorf("%d rewrites have made no room", rewrites)
+		}
+	}
+	t.Run("rewrites are off", func(t *testing.T) {
+		c := newCell(t, inMemory, 2)
+		c.startOnCrampedDisk("--auto-aof-rewrite-percentage", "0")
+		fills(t, c, 0)
+	})
+	t.Run("snapshots fail", func(t *testing.T) {
+		c := newCell(t, inMemory, 2)
+		c.dir = filepath.Join(systemtest.SmallDisk(t, crampedDisk), "data")
+		if err := os.MkdirAll(filepath.Join(c.dir, "snapshots"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		systemtest.MountSmallDisk(t, filepath.Join(c.dir, "snapshots"), "64k")
+		c.start("--snapshot-compression=false")
+		fills(t, c, 0)
+	})
+	for _, column := range []column{inMemory, onLMDB} {
+		t.Run("a backup holds the AOF/"+string(column), func(t *testing.T) {
+			c := newCell(t, column, 2)
+			c.startOnCrampedDisk()
+			folder := filepath.Join(c.dir, "journal")
+			after, err := journal.After(disk.Reading{}, folder)
+			if err == nil {
+				hold := journal.Hold{From: journal.Position{Identity: after.Identity}, BytesMax: math.MaxInt64, UntilMillis: math.MaxInt64}
+				err = hold.Write(disk.OS{}, folder, "backup")
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			fills(t, c, 8)
+		})
+	}
+}
