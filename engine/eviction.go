@@ -130,7 +130,7 @@ func (e *Engine) outOfMemory() (full bool) {
 	if e.Shards.Evicts() {
 		full = e.Shards.Exhausted()
 	} else if max := e.limits.maxMemory.Load(); max > 0 {
-		full = e.Shards.UsedAtMost() > max && e.memory() > max
+		full = e.Shards.UsedAtMost() > max && e.Shards.UsedOnceSwept() > max
 	}
 	if full && !e.eviction.foundFull.Load() {
 		e.eviction.foundFull.Store(true)

@@ -13,6 +13,7 @@ type size struct {
 	stubBytes             int64 // of the values that are only on disk
 	free                  int64 // bytes of free slots
 	sweeping              int64 // databases in which deleted collections are still to be freed
+	unswept               int64 // the part of bytes that those collections occupy
 }
 
 func sizeOf(db *keyspace.DB) size {
@@ -21,7 +22,7 @@ func sizeOf(db *keyspace.DB) size {
 	}
 	is := size{keys: int64(db.Len()), volatile: int64(db.Volatile()), stubs: int64(db.Stubs()), stubBytes: db.StubBytes(), bytes: db.Bytes(), free: db.Free()}
 	if db.Sweeping() {
-		is.sweeping = 1
+		is.sweeping, is.unswept = 1, db.UnsweptBytes()
 	}
 	return is
 }
@@ -32,6 +33,7 @@ type footprint struct {
 	databases       []size
 	publicBytes     atomic.Int64
 	publicStubBytes atomic.Int64
+	toldUnswept     int64 // the shard's part of Set.unsweptBytes
 	rough           int64 // the shard's part of Used, less than roughStep ago
 }
 
@@ -60,6 +62,7 @@ func (s *Shard) measure() {
 		f.bytes += is.bytes - was.bytes
 		f.free += is.free - was.free
 		f.sweeping += is.sweeping - was.sweeping
+		f.unswept += is.unswept - was.unswept
 		for _, q := range s.set.quotasOf(n) {
 			s.account(q, false)
 		}
@@ -81,6 +84,10 @@ func (s *Shard) publishFootprint() {
 	if more := f.bytes + s.eviction.needed.Load() - f.rough; more >= roughStep || more <= -roughStep {
 		f.rough += more
 		s.set.roughBytes.Add(more)
+	}
+	if more := f.unswept - f.toldUnswept; more != 0 { // last: see UsedOnceSwept
+		f.toldUnswept += more
+		s.set.unsweptBytes.Add(more)
 	}
 }
 

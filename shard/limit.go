@@ -113,6 +113,7 @@ func (c *Call) MakeRoom() bool {
 
 func (c *Call) makeRoom(l *Limit) bool {
 	if l.Bytes == 0 {
+		c.sweepForWrite(l)
 		c.tightenWithoutEviction(l)
 		return true
 	}

@@ -48,6 +48,7 @@ type Quota struct {
 	led       atomic.Int64 // the sum of the accounts' weights
 	backlog   atomic.Int64 // in bytes
 	metadata  atomic.Int64 // the sum of the accounts' metadata
+	unswept   atomic.Int64 // the sum of the accounts' unswept. It is read before used, and changed after it
 }
 
 // QuotaCounts are the keys that were evicted for a quota, and the writes that were refused.
@@ -56,6 +57,7 @@ type QuotaCounts struct{ Evicted, Refused atomic.Uint64 }
 // A quotaAccount is one shard's part of a Quota. Owned by the shard's turn, but for threshold.
 type quotaAccount struct {
 	bytes, published int64
+	unswept          int64          // the part of bytes that deleted collections occupy
 	metadata         int64          // bytes in the ledger, at the last review
 	weight           int64          // see quotaWeight
 	inherits         bool           // the next change of bytes is backlog
@@ -204,7 +206,7 @@ func (set *Set) exhaustedQuota(database int) *Quota {
 		if q.hasTooMuchMetadata() {
 			return q
 		}
-		if used, limit := q.Usage(); used <= limit {
+		if unswept := q.unswept.Load(); q.used.Load()-unswept <= q.limit() {
 			continue
 		}
 		if poorest, _ := q.poorest(nil); set.Rules().Order == evict.None || poorest == nil {
@@ -251,6 +253,7 @@ func (s *Shard) account(q *Quota, exact bool) {
 	for i := 0; a.weight > 0 && i < len(q.Databases); i++ {
 		is := &s.footprint.databases[q.Databases[i]]
 		sum.bytes, sum.keys, sum.volatile, sum.sweeping = sum.bytes+is.bytes, sum.keys+is.keys, sum.volatile+is.volatile, sum.sweeping+is.sweeping
+		sum.unswept += is.unswept
 	}
 	// What a snapshot still holds of deleted keys does not count, or eviction would go on until all keys were gone.
 	a.bytes = max(sum.bytes-s.withheldBytes(), 0)
@@ -259,9 +262,13 @@ func (s *Shard) account(q *Quota, exact bool) {
 		q.backlog.Add(max(a.bytes-a.published-q.shareOf(gained), 0))
 	}
 	// A tenant above its limit is refused by the sum, so it learns of each deletion at once.
-	if more := a.bytes - a.published; more != 0 && (exact || !within(more, q.stepBytes) || more < 0 && q.used.Load() > q.limit()) {
+	if more := a.bytes - a.published; more != 0 && (exact || sum.unswept != a.unswept || !within(more, q.stepBytes) || more < 0 && q.used.Load() > q.limit()) {
 		a.published = a.bytes
 		q.used.Add(more)
+	}
+	if more := sum.unswept - a.unswept; more != 0 {
+		a.unswept += more
+		q.unswept.Add(more)
 	}
 	if gained < 0 {
 		q.led.Add(gained)
@@ -326,6 +333,9 @@ func (c *Call) makeRoomFor(q *Quota) (fits bool) {
 	}
 	if l.Rules.Order != evict.None && poorest != nil {
 		return excess <= q.limit()+q.backlog.Load()
+	}
+	if excess > 0 {
+		excess = c.excessOnceSwept(q)
 	}
 	return excess <= 0 || c.effects.units > 0 && excess <= q.limit()
 }

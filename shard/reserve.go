@@ -1,8 +1,6 @@
 package shard
 
 import (
-	"slices"
-
 	"hyperkv/resp"
 	"hyperkv/shard/evict"
 	"hyperkv/shard/keyspace"
@@ -75,7 +73,9 @@ func (c *Call) ReserveGrowth(valueBytes, addedBytes int) error {
 			return errBeyondMaxMemory
 		}
 		if c.effects.units == 0 || addedBytes == valueBytes {
-			c.sweepDeleted(min(int64(addedBytes), c.unsweptBytes(nil)))
+			if l.MaxMemory > 0 || c.obeysQuotas() {
+				c.sweepDeleted(nil, int64(addedBytes))
+			}
 			if err := c.roomRefusal(l, int64(addedBytes)); err != nil {
 				return err
 			}
@@ -102,46 +102,6 @@ func (c *Call) roomRefusal(l *Limit, bytes int64) error {
 		}
 	}
 	return nil
-}
-
-// sweepDeleted frees so many bytes of deleted collections now, so that a value and its replacement do not pass a limit together. It
-// passes over a shard that is busy, or whose changes may be undone.
-func (c *Call) sweepDeleted(bytes int64) {
-	for _, s := range c.set.Shards {
-		isHeld := slices.Contains(c.shards, s)
-		if bytes <= 0 || !isHeld && !s.borrowBeside(c.shards) {
-			continue
-		}
-		for number, db := range s.AllDatabases {
-			for bytes > 0 && db.Sweeping() && !s.undoes() {
-				before := db.UnsweptBytes()
-				s.sweep(db)
-				s.touch(number)
-				bytes -= before - db.UnsweptBytes()
-			}
-		}
-		if s.publishFootprint(); !isHeld {
-			s.giveBackBeside(c.shards)
-		}
-	}
-}
-
-// unsweptBytes is what deleted collections still occupy in some databases, or in all for nil.
-func (c *Call) unsweptBytes(databases []int) (bytes int64) {
-	counts := func(number int) bool { return databases == nil || slices.Contains(databases, number) }
-	for _, s := range c.set.Shards {
-		isHeld := slices.Contains(c.shards, s) || s.bundledWith(c.shards) // then more may be deleted than is published
-		for _, number := range s.stats.public.usedDatabases() {
-			switch {
-			case !counts(number):
-			case !isHeld:
-				bytes += s.stats.public.databases[number].unsweptBytes.Load()
-			case s.databases[number] != nil:
-				bytes += s.databases[number].UnsweptBytes()
-			}
-		}
-	}
-	return bytes
 }
 
 // reserveSystem is Reserve without regard to quotas.

@@ -141,8 +141,10 @@ type Set struct {
 	arrivals atomic.Uint64
 	// roughBytes is the sum of the shards' footprint.rough.
 	roughBytes atomic.Int64
-	exceeded   exceededTime
-	victimIdle atomic.Int64
+	// unsweptBytes is the sum of their footprint.toldUnswept.
+	unsweptBytes atomic.Int64
+	exceeded     exceededTime
+	victimIdle   atomic.Int64
 	// exhaustions counts how often Exhausted has said yes.
 	exhaustions atomic.Uint64
 	// chains is how many Chains are under way.

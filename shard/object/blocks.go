@@ -70,15 +70,9 @@ func (b *Blocks) From(offset int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Add(b.tree.arena.Slot(block.child), leafHeader+within)), int(block.count)*BlockWordBytes-within)
 }
 
-// isWatched reports whether a snapshot, an undo or a checkpoint must hear of a block before it is written.
-func (b *Blocks) isWatched() bool {
-	hold := b.tree.hold
-	return hold != nil && (hold.past != nil || hold.followed || hold.undo)
-}
-
 // WritableFrom is From for a caller that has called Home.Change, and is going to write.
 func (b *Blocks) WritableFrom(offset int) []byte {
-	if !b.isWatched() {
+	if !b.tree.hold.watchesLeaves() {
 		return b.From(offset)
 	}
 	block, within := b.locate(offset)
@@ -110,7 +104,7 @@ func (b *Blocks) HasBits(bits []Bit) bool {
 // SetBits sets bits that HasBits has located since the last Resize. The caller has called Home.Change.
 func (b *Blocks) SetBits(bits []Bit) {
 	for _, bit := range bits {
-		if b.isWatched() {
+		if b.tree.hold.watchesLeaves() {
 			bit.at = &b.WritableFrom(int(bit.Number / 8))[0]
 		}
 		*bit.at |= 1 << (bit.Number % 8)

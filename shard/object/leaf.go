@@ -22,8 +22,11 @@ const leafHeader = 4
 // Leaf returns the bytes of a leaf, borrowed until the next change of the tree.
 func (t *Tree) Leaf(ref ds.Ref) []byte { return leafBytes(t.arena, t.hold, ref) }
 
+// watchesLeaves reports whether a snapshot, an undo or a checkpoint must hear of a leaf before it is written. The audience may be nil.
+func (h *audience) watchesLeaves() bool { return h != nil && (h.past != nil || h.followed || h.undo) }
+
 func leafBytes(arena *ds.Arena, hold *audience, ref ds.Ref) []byte {
-	if hold != nil && (hold.past != nil || hold.followed || hold.undo) {
+	if hold.watchesLeaves() {
 		ref = hold.leaf(arena, ref)
 	}
 	var at unsafe.Pointer

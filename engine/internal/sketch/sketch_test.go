@@ -145,10 +145,9 @@ func TestDeletedFilterLeavesItsRoomAtOnce(t *testing.T) {
 		}
 		run(t, c, "BF.ADD day0 a")
 		testkit.Expect(t, c, "OK", "EVAL", "redis.call('DEL', KEYS[1]) return redis.call('BF.RESERVE', KEYS[1], 0.001, 20000000)", "1", "day0")
-		testkit.AwaitReply(t, c, "(integer) 1", "BF.ADD", "day0", "a") // a script may be undone, so it has freed nothing
+		run(t, c, "BF.ADD day0 a") // although a script, which may be undone, has freed nothing
 		for day := range 4 {
-			run(t, c, fmt.Sprintf("DEL day%d; BF.RESERVE day%d%s", day, day+1, size))
-			testkit.AwaitReply(t, c, "(integer) 1", "BF.ADD", fmt.Sprint("day", day+1), "a") // nor has the command, on a busy shard
+			run(t, c, fmt.Sprintf("DEL day%d; BF.RESERVE day%d%s; BF.ADD day%[2]d a", day, day+1, size))
 		}
 	}
 }
