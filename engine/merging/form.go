@@ -25,10 +25,23 @@ func formOf(member []byte) form {
 	return form{t.ID, datatype.ShapeID(member[1:])}
 }
 
-// outranks reports whether another form is of the same type, and has a smaller shape. The IDs order shapes of one size.
+func (f form) hasShape() bool {
+	return f.id > object.String && datatype.Of(f.id).Members.ShapeID != nil
+}
+
+// outranks reports whether a form stays beside another, whichever was written later. Only a form with a shape does: beside a form
+// without one, beside a type with a lower ID, and beside a smaller shape. The IDs order shapes of one size.
+//
+// Each site decides among the forms that it has seen so far, so the order must be total. If time decided between a shape and another
+// type, three sites could remove three forms, each for the sake of the next.
 func (f form) outranks(other form) bool {
-	if f.id != other.id || f.shape == other.shape {
+	switch {
+	case f == other || !f.hasShape():
 		return false
+	case !other.hasShape():
+		return true
+	case f.id != other.id:
+		return f.id > other.id
 	}
 	size := datatype.Of(f.id).Members.ShapeSize
 	return cmp.Or(cmp.Compare(size(f.shape), size(other.shape)), bytes.Compare(f.shape[:], other.shape[:])) > 0
@@ -36,18 +49,17 @@ func (f form) outranks(other form) bool {
 
 // shownForm is the form of the data, which has a type.
 func (k *key) shownForm(id object.Type) form {
-	if id > object.String {
-		if shapeID := datatype.Of(id).Members.ShapeID; shapeID != nil {
-			v, _ := k.value(id)
-			return form{id, shapeID(v)}
-		}
+	f := form{id: id}
+	if f.hasShape() {
+		v, _ := k.value(id)
+		f.shape = datatype.Of(id).Members.ShapeID(v)
 	}
-	return form{id: id}
+	return f
 }
 
-// decide returns the type that the key is to have. If sites have given it several forms, that is the type with the latest
-// change of which anything is left, in its largest shape, and this site removes the rest. complete says that the data has no members but
-// those that there are changes of.
+// decide returns the type that the key is to have. If sites have given it several forms, that is the form that outranks the others, or
+// else the one with the latest change of which anything is left, and this site removes the rest. complete says that the data has no members
+// but those that there are changes of.
 func (k *key) decide(text *change, was object.Type, complete bool) object.Type {
 	is, conflict := k.latestForm(text, complete)
 	if !complete {
