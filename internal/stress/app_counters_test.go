@@ -9,10 +9,15 @@ import (
 
 // Counters count page views at all servers. Each increment is an item.
 func newCounters(l *workload) application {
+	return newCounting(l, func(key string) command { return command{"INCR", key} }, func(key string) command { return command{"GET", key} })
+}
+
+// newCounting is an application whose items are increments. read answers with the count as text.
+func newCounting(l *workload, increment, read func(key string) command) application {
 	l.itemBytes, l.takesNoRoom = 1, true
-	get := func(id int) command { return command{"GET", l.collection(id)} }
+	get := func(id int) command { return read(l.collection(id)) }
 	step := func(k *worker) error {
-		_, err := k.add(l.batch(), func(id int) command { return command{"INCR", l.collection(id)} })
+		_, err := k.add(l.batch(), func(id int) command { return increment(l.collection(id)) })
 		time.Sleep(time.Millisecond) // which bounds the tally
 		return err
 	}

@@ -77,6 +77,7 @@ var lists = []*list{
 		{name: "products", traits: "ReJSON-RL indexed", start: newProducts, needs: "!redis-replica"},
 		{name: "autocomplete", traits: "trietype0", start: newAutocomplete, needs: "!redis-replica", weight: 0.5},
 		{name: "deduplication", traits: "MBbloom--", start: newDeduplication, needs: "!redis-replica", weight: 0.5},
+		{name: "frequencies", traits: "CMSk-TYPE", start: newFrequencies, needs: "!redis-replica", weight: 0.5},
 	}},
 	{"value", 1, 1, []*entry{
 		{name: "1KB", number: 1000},
