@@ -209,6 +209,7 @@ func (d *Data) Start(ctx context.Context) error {
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
 		Logged: d.needsNoSnapshot, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
 		Waited: d.waited})
+	d.review() // before any client writes: the AOF may have nearly filled the disk already
 	go d.watch()
 	return nil
 }
@@ -477,10 +478,15 @@ func (d *Data) watch() {
 		case <-d.stop:
 			return
 		}
-		d.reviewBudget(d.applyRefusal() != "")
-		d.reviewLag()
+		d.review()
 		d.reviewFlush()
 	}
+}
+
+// review decides whether writes are refused, wait or run. Called by Start, and from then on by watch.
+func (d *Data) review() {
+	d.reviewBudget(d.applyRefusal() != "")
+	d.reviewLag()
 }
 
 // applyRefusal passes the refusal to the engine, and returns it. It is called before a failure is reported, so that the next

@@ -49,7 +49,7 @@ func (d *Data) wakeWatch() {
 	}
 }
 
-// reviewLag holds writes while the journal lags, or has spent its budget. Called by watch.
+// reviewLag holds writes while the journal lags, or has spent its budget. Called by review.
 func (d *Data) reviewLag() {
 	j := d.journal.Load()
 	if g := d.lag.newest.Load(); g != nil {

@@ -1,11 +1,13 @@
 package durable
 
 import (
+	"context"
 	"os"
 	"sync"
 	"sync/atomic"
 
 	"hyperkv/engine"
+	"hyperkv/engine/snapshot"
 	"hyperkv/internal/diskspace"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/journal"
@@ -17,18 +19,21 @@ import (
 //
 //  1. An AOF that leaves less than two margins of its room crowds the disk. It is rewritten, whatever the rewrite threshold says.
 //  2. With less than one margin left, writers wait until the rewrite has made room.
-//  3. If the AOF still crowds the disk behind a new snapshot, older snapshots are deleted with their part of the AOF.
+//  3. Behind a new snapshot, older snapshots are deleted with their part of the AOF while room is short: see lacksRoom.
 //  4. The commit log, which only saves syncs, gets an eighth of the free space.
 //
 // Writers wait only for a rewrite that can help. So the budget does not apply to an AOF that is small, to a snapshot that
-// cannot fit, or after rewriteTriesMax rewrites in a row that failed or made no room. Then the disk fills: see fulldisk.go.
+// cannot fit, or after rewriteTriesMax rewrites in a row that failed or made no room. Nor do writers wait for a rewrite that
+// itself waits for a replica's snapshot, whose reader may take any time. Then the disk may fill: see fulldisk.go.
 type logBudget struct {
 	// allowanceBytes is how much the AOF may grow before writers wait. A review sets it, and each growth of the files lowers it:
 	// between two reviews, clients can write hundreds of megabytes.
 	allowanceBytes atomic.Int64
 	// writer belongs to the snapshot that is being written; nil as a rule.
 	writer atomic.Pointer[snapshots.Writer]
-	// warned says that the server log has told of waiting writers. Owned by Data.watch.
+	// cutting says that the saver has got the engine's Cutting for that snapshot.
+	cutting atomic.Bool
+	// warned says that the server log has told of waiting writers. Owned by Data.review.
 	warned bool
 
 	mu sync.Mutex // guards what follows
@@ -74,36 +79,38 @@ func (b *logBudget) noteSnapshot(snapshotBytes, datasetBytes int64) {
 	b.snapshotBytes, b.datasetBytes = snapshotBytes, datasetBytes
 }
 
-// rewriteBytes estimates how much disk space the next rewrite of an AOF takes, at least and at most.
-func (d *Data) rewriteBytes(logBytes int64) (least, most int64) {
+// rewriteBytes estimates how much disk space the next rewrite of an AOF takes: likely, if new data compresses as the old has, and
+// at most, if new data does not compress.
+func (d *Data) rewriteBytes(logBytes int64) (likely, most int64) {
 	b, datasetBytes := &d.budget, d.engine.Shards.Bytes()
 	if d.checkpointed() { // a checkpoint writes the values that have changed
 		return 0, min(logBytes, datasetBytes)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	likely = int64(min(float64(b.snapshotBytes)*float64(datasetBytes)/float64(max(b.datasetBytes, 1)), unlimitedBytes))
 	if datasetBytes < b.datasetBytes {
-		least = int64(float64(b.snapshotBytes) * float64(datasetBytes) / float64(b.datasetBytes))
-		return least, least
+		return likely, likely
 	}
-	return b.snapshotBytes, b.snapshotBytes + min(logBytes, datasetBytes-b.datasetBytes)
+	most = b.snapshotBytes + min(logBytes, datasetBytes-b.datasetBytes)
+	return min(likely, most), most
 }
 
 // measureRoom measures an AOF of so many bytes.
 func (d *Data) measureRoom(j *journal.Journal, logBytes int64) logRoom {
 	logFolder, rewriteFolder := d.folder(datadir.Journal), d.folder(datadir.Snapshots)
-	least, most := d.rewriteBytes(logBytes)
-	r := logRoom{logBytes: logBytes, worthBytes: max(d.roomToOpen(), least/4)}
+	likely, most := d.rewriteBytes(logBytes)
+	r := logRoom{logBytes: logBytes, worthBytes: max(d.roomToOpen(), likely/4)}
 	if d.checkpointed() {
 		rewriteFolder = d.folder(datadir.Backend)
 	} else if w := d.budget.writer.Load(); w != nil {
-		least, most = max(least-w.Bytes(), 0), max(most-w.Bytes(), 0)
+		likely, most = max(likely-w.Bytes(), 0), max(most-w.Bytes(), 0)
 	}
 	r.spareBytes = min(diskspace.Free(logFolder), unlimitedBytes) - j.UnwrittenBytes()
 	if _, err := os.Stat(rewriteFolder); err != nil { // the first snapshot creates the folder
 		rewriteFolder = d.o.Config.DataDir
 	}
-	r.fits = diskspace.Free(rewriteFolder) >= least
+	r.fits = diskspace.Free(rewriteFolder) >= likely
 	if diskspace.Shared(logFolder, rewriteFolder) {
 		r.spareBytes -= most
 	}
@@ -118,6 +125,38 @@ func (d *Data) rewritesItself() bool {
 // crowdsDisk reports whether the whole AOF, pinned or not, crowds the disk.
 func (d *Data) crowdsDisk(j *journal.Journal) bool {
 	return j != nil && d.rewritesItself() && d.measureRoom(j, j.Bytes()).until(rewriteMargins) < 0
+}
+
+// lacksRoom reports whether older snapshots have to go behind a new one. A rewrite must also leave room for the next rewrite: for an
+// AOF that is worth one, and for a snapshot that has grown by as much. Otherwise the disk would fill before that rewrite was due.
+func (d *Data) lacksRoom(j *journal.Journal, why engine.SnapshotReason) bool {
+	if j == nil || !d.rewritesItself() {
+		return false
+	}
+	r := d.measureRoom(j, j.Bytes())
+	return r.until(rewriteMargins) < 0 || why == engine.SnapshotRewrite && r.logBytes+r.spareBytes < 2*r.worthBytes
+}
+
+// takeSnapshot is snapshot.Take, and lets the budget know when the wait for other snapshots is over. The caller resets cutting.
+func (d *Data) takeSnapshot(ctx context.Context, o snapshot.Options, sink snapshot.Sink) error {
+	d.engine.Cutting.Lock()
+	defer d.engine.Cutting.Unlock()
+	d.budget.cutting.Store(true)
+	d.wakeWatch()
+	_, err := snapshot.Begin(d.engine, o).Store(ctx, sink)
+	return err
+}
+
+// rewriteIsBlocked reports whether a rewrite has to wait for a snapshot that is not the saver's.
+func (d *Data) rewriteIsBlocked() bool {
+	if d.checkpointed() {
+		return false
+	}
+	if d.engine.Cutting.TryLock() {
+		d.engine.Cutting.Unlock()
+		return false
+	}
+	return !d.budget.cutting.Load()
 }
 
 // noteRewrite is called when the AOF has been dropped behind a snapshot or checkpoint, as far as that was possible.
@@ -144,7 +183,7 @@ func (b *logBudget) removableBytes(j *journal.Journal) int64 {
 	return logBytes - b.pinnedBytes
 }
 
-// reviewBudget begins a rewrite that is due, and renews the allowance. Called by watch, behind applyRefusal.
+// reviewBudget begins a rewrite that is due, and renews the allowance. Called by review.
 func (d *Data) reviewBudget(refused bool) {
 	b, j := &d.budget, d.journal.Load()
 	if j != nil {
@@ -161,6 +200,9 @@ func (d *Data) reviewBudget(refused bool) {
 		return
 	}
 	allowanceBytes := r.until(holdMargins)
+	if allowanceBytes < 0 && d.rewriteIsBlocked() {
+		allowanceBytes = unlimitedBytes
+	}
 	b.allowanceBytes.Store(allowanceBytes)
 	if allowanceBytes < 0 && !b.warned {
 		d.log.Warn("the AOF has nearly filled the disk: writes wait for its rewrite", "aof_bytes", j.Bytes(),

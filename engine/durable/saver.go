@@ -583,6 +583,7 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	}
 	d.budget.writer.Store(w)
 	defer d.budget.writer.Store(nil)
+	defer d.budget.cutting.Store(false)
 	j := d.journal.Load()
 	if role == replacesLog {
 		j = nil
@@ -602,7 +603,7 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	}
 	var created, datasetBytes int64
 	var mark any
-	_, err = snapshot.Take(ctx, e, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: func(c *shard.Call) {
+	err = d.takeSnapshot(ctx, snapshot.Options{Native: true, Ledger: true, Reuse: true, AtCut: func(c *shard.Call) {
 		created, dirty, datasetBytes = e.NowMillis(), c.Dirty(), e.Shards.Bytes()
 		mark = s.mark()
 		s.mu.Lock()
@@ -661,7 +662,7 @@ func (s *saver) tidy(store *snapshots.Store, j *journal.Journal) {
 	kept, err := store.Keep(int(d.engine.Params.Int("snapshot_keep")))
 	for err == nil && len(kept) > 0 && !d.checkpointed() {
 		oldest := kept[len(kept)-1]
-		if err = d.dropLogBefore((*journal.Position)(oldest.Journal), j); err != nil || len(kept) == 1 || !d.crowdsDisk(j) {
+		if err = d.dropLogBefore((*journal.Position)(oldest.Journal), j); err != nil || len(kept) == 1 || !d.lacksRoom(j, s.state().Reason) {
 			break
 		}
 		d.log.Warn("the disk has no room for snapshot_keep snapshots and their AOF: the oldest is deleted", "number", oldest.Number)

@@ -5,8 +5,10 @@ package limits
 import (
 	"errors"
 	"math"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -71,6 +73,54 @@ func TestWritersWaitForASlowRewrite(t *testing.T) {
 			}
 			c.losesNothing(l)
 		})
+	}
+}
+
+// randomLoad writes so many bytes that do not compress, into keys that hold datasetBytes together. It wants OK for each write.
+func (c *cell) randomLoad(bytes, datasetBytes int) {
+	c.t.Helper()
+	const size = 64 << 10
+	random, value := rand.NewChaCha8([32]byte{}), make([]byte, size)
+	for i := range bytes / size {
+		_, _ = random.Read(value)
+		testkit.Must(c.t, c.conn, "SET", strconv.Itoa(i%(datasetBytes/size)), string(value))
+	}
+}
+
+// The disk has room for two snapshots and a short AOF, but not for three snapshots.
+func TestRewriteLeavesRoomForTheNext(t *testing.T) {
+	c := newCell(t, inMemory, 2)
+	c.startOnCrampedDisk()
+	c.randomLoad(250*mib, 50*mib)
+}
+
+func TestBudgetHoldsFromTheStart(t *testing.T) {
+	c := newCell(t, inMemory, 2)
+	c.startOnCrampedDisk()
+	testkit.Must(t, c.conn, "CONFIG", "SET", "auto-aof-rewrite-percentage", "0")
+	c.randomLoad(112*mib, churnedBytes)
+	c.server.Kill()
+	c.server = c.server.Restart(t)
+	c.writable = c.server
+	c.startLoad("key", 64*mib, churnedBytes).succeeds(t)
+}
+
+// The rewrite cannot begin while a replica reads its snapshot, and this replica reads nothing.
+func TestWritersDoNotWaitForASlowReplica(t *testing.T) {
+	c := newCell(t, inMemory, 2)
+	c.dir = filepath.Join(systemtest.SmallDisk(t, "200m"), "data")
+	c.start("--repl-diskless-sync-delay", "0", "--repl-timeout", "3600")
+	c.randomLoad(32*mib, 32*mib)
+	replica := testkit.NewConn(dial(t, "tcp", c.server.Addr))
+	testkit.Must(t, replica, "REPLCONF", "capa", "eof")
+	testkit.Must(t, replica, "REPLCONF", "rdb-only", "1")
+	if err := replica.Write([]byte("SYNC\r\n")); err != nil {
+		t.Fatal(err)
+	}
+	testkit.Eventually(t, "the synchronization", func() bool { return c.info("total_net_repl_output_bytes") > 0 })
+	c.startLoad("key", 136*mib, churnedBytes).succeeds(t)
+	if c.info("aof_rewrites") > 0 {
+		t.Error("the replica has not kept the rewrite waiting")
 	}
 }
 
