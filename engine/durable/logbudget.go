@@ -58,8 +58,9 @@ const (
 
 // A logRoom is one measurement of the AOF and its disk.
 type logRoom struct {
-	// logBytes is the AOF, and worthBytes the least AOF that is worth a rewrite.
-	logBytes, worthBytes int64
+	logBytes int64
+	// An AOF is worth a rewrite from worthBytes on. If it has less than twice that room, half of its room is, down to worthBytesMin.
+	worthBytes, worthBytesMin int64
 	// spareBytes is the free space that the rewrite does not need. It may be negative.
 	spareBytes int64
 	// fits says that the rewrite has a chance.
@@ -68,9 +69,12 @@ type logRoom struct {
 
 // until is how much the AOF may grow until only so many margins are left. It is negative beyond that size.
 func (r logRoom) until(margins int64) int64 {
-	marginBytes := max((r.logBytes+r.spareBytes)/marginParts, marginBytesMin)
-	return max(r.worthBytes-r.logBytes, r.spareBytes-margins*marginBytes)
+	marginBytes, worthBytes := max(r.bytes()/marginParts, marginBytesMin), max(min(r.worthBytes, r.bytes()/2), r.worthBytesMin)
+	return max(worthBytes-r.logBytes, r.spareBytes-margins*marginBytes)
 }
+
+// bytes is the AOF's room.
+func (r logRoom) bytes() int64 { return r.logBytes + r.spareBytes }
 
 // noteSnapshot tells the budget of a snapshot that was written or loaded.
 func (b *logBudget) noteSnapshot(snapshotBytes, datasetBytes int64) {
@@ -100,7 +104,7 @@ func (d *Data) rewriteBytes(logBytes int64) (likely, most int64) {
 func (d *Data) measureRoom(j *journal.Journal, logBytes int64) logRoom {
 	logFolder, rewriteFolder := d.folder(datadir.Journal), d.folder(datadir.Snapshots)
 	likely, most := d.rewriteBytes(logBytes)
-	r := logRoom{logBytes: logBytes, worthBytes: max(d.roomToOpen(), likely/4)}
+	r := logRoom{logBytes: logBytes, worthBytes: max(d.roomToOpen(), likely/4), worthBytesMin: max(d.roomToOpen(), likely/16)}
 	if d.checkpointed() {
 		rewriteFolder = d.folder(datadir.Backend)
 	} else if w := d.budget.writer.Load(); w != nil {
@@ -134,7 +138,7 @@ func (d *Data) lacksRoom(j *journal.Journal, why engine.SnapshotReason) bool {
 		return false
 	}
 	r := d.measureRoom(j, j.Bytes())
-	return r.until(rewriteMargins) < 0 || why == engine.SnapshotRewrite && r.logBytes+r.spareBytes < 2*r.worthBytes
+	return r.until(rewriteMargins) < 0 || why == engine.SnapshotRewrite && r.bytes() < 2*r.worthBytes
 }
 
 // takeSnapshot is snapshot.Take, and lets the budget know when the wait for other snapshots is over. The caller resets cutting.

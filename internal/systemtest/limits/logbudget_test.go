@@ -91,7 +91,7 @@ func (c *cell) randomLoad(bytes, datasetBytes int) {
 func TestRewriteLeavesRoomForTheNext(t *testing.T) {
 	c := newCell(t, inMemory, 2)
 	c.startOnCrampedDisk()
-	c.randomLoad(250*mib, 50*mib)
+	c.randomLoad(200*mib, 56*mib)
 }
 
 func TestBudgetHoldsFromTheStart(t *testing.T) {
