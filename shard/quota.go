@@ -334,10 +334,7 @@ func (c *Call) makeRoomFor(q *Quota) (fits bool) {
 	if l.Rules.Order != evict.None && poorest != nil {
 		return excess <= q.limit()+q.backlog.Load()
 	}
-	if excess > 0 {
-		excess = c.excessOnceSwept(q)
-	}
-	return excess <= 0 || c.effects.units > 0 && excess <= q.limit()
+	return excess <= 0 || c.fitsOnceSwept(q, excess)
 }
 
 // CheckNewName refuses to store a name of so many bytes in a database that is well above a quota. It is for commands that run

@@ -6,9 +6,13 @@ import "slices"
 // refused for that memory, and must not outrun the keeper either:
 //
 //  1. Deleted collections count as freed when max_memory or a quota decides on a write.
-//  2. A write that passes the limit only for that reason first frees as much of those collections as it may add.
+//  2. A write that passes the limit only for that reason first frees the excess, as far as the shards are free.
+//  3. Inside a unit, which keeps the keepers away, deleted collections count until they are freed. A unit may use twice a quota.
 //
 // With eviction, step 2 of reclaim.go does the same.
+
+// sweptBytesMax is how much one write frees at most, so that the excess over a lowered limit is left to the keepers.
+const sweptBytesMax = 64 << 20
 
 // UsedOnceSwept is Used without what deleted collections still occupy. Safe for concurrent use.
 func (set *Set) UsedOnceSwept() int64 {
@@ -19,21 +23,21 @@ func (set *Set) UsedOnceSwept() int64 {
 // sweepForWrite is step 2 for max_memory.
 func (c *Call) sweepForWrite(l *Limit) {
 	if c.set.unsweptBytes.Load() > 0 && c.set.UsedAtMost() > l.MaxMemory {
-		c.sweepDeleted(nil, c.addedBytesMax())
+		c.sweepDeleted(nil, min(c.set.Used()-l.MaxMemory, sweptBytesMax))
 	}
 }
 
-// excessOnceSwept is steps 2 and 1 for a quota that is exceeded.
-func (c *Call) excessOnceSwept(q *Quota) int64 {
+// fitsOnceSwept is all steps for a quota that is exceeded by so many bytes.
+func (c *Call) fitsOnceSwept(q *Quota, excess int64) bool {
 	if q.unswept.Load() > 0 {
-		c.sweepDeleted(q.Databases, c.addedBytesMax())
+		c.sweepDeleted(q.Databases, min(excess, sweptBytesMax))
+	}
+	if c.effects.units > 0 {
+		return q.excess(c.shards) <= q.limit()
 	}
 	unswept := q.unswept.Load()
-	return q.excess(c.shards) - unswept
+	return q.excess(c.shards) <= unswept
 }
-
-// addedBytesMax is at least 1, also for a unit, whose arguments are not known.
-func (c *Call) addedBytesMax() int64 { return int64(max(stored(c.Args), 1)) }
 
 // sweepDeleted frees so many bytes of the deleted collections of some databases, or of all for nil. It passes over a shard that is
 // busy, or whose changes may be undone.

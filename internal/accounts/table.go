@@ -48,7 +48,7 @@ var Table = [Count]Row{
 	Values:    {"values", "values in memory; without a backend also the names of keys", limitAndQuota, "by eviction, or demotion to the backend"},
 	Indexes:   {"indexes", "search indexes and their backlog", limitAndQuota, "with their keys"},
 	Metadata:  {"crdt_metadata", "a site's versions and tombstones", limitAlone, "when all sites have the changes, or are left behind"},
-	LazyFree:  {"lazy_free", "large collections that were deleted", limitAndQuota, "in the background, and before any key is evicted"},
+	LazyFree:  {"lazy_free", "large collections that were deleted", limitAndQuota, "in the background, and before any key is evicted. Outside transactions and scripts, no write is refused for this memory"},
 	Clients:   {"clients", "input, queued commands, replies, watched keys and subscriptions", limitAlone, "by disconnecting at `maxmemory-clients`"},
 	Scripts:   {"scripts", "scripts and functions", limitAlone, "by dropping the oldest scripts of EVAL"},
 	History:   {"eviction_history", "what LFU and ARC remember of evicted keys", limitAlone, "with the keys"},
