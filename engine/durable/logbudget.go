@@ -69,9 +69,11 @@ type logRoom struct {
 
 // until is how much the AOF may grow until only so many margins are left. It is negative beyond that size.
 func (r logRoom) until(margins int64) int64 {
-	marginBytes, worthBytes := max(r.bytes()/marginParts, marginBytesMin), max(min(r.worthBytes, r.bytes()/2), r.worthBytesMin)
-	return max(worthBytes-r.logBytes, r.spareBytes-margins*marginBytes)
+	worthBytes := max(min(r.worthBytes, r.bytes()/2), r.worthBytesMin)
+	return max(worthBytes-r.logBytes, r.spareBytes-margins*r.marginBytes())
 }
+
+func (r logRoom) marginBytes() int64 { return max(r.bytes()/marginParts, marginBytesMin) }
 
 // bytes is the AOF's room.
 func (r logRoom) bytes() int64 { return r.logBytes + r.spareBytes }
@@ -133,12 +135,28 @@ func (d *Data) crowdsDisk(j *journal.Journal) bool {
 
 // lacksRoom reports whether older snapshots have to go behind a new one. A rewrite must also leave room for the next rewrite: for an
 // AOF that is worth one, and for a snapshot that has grown by as much. Otherwise the disk would fill before that rewrite was due.
-func (d *Data) lacksRoom(j *journal.Journal, why engine.SnapshotReason) bool {
-	if j == nil || !d.rewritesItself() {
+// An early rewrite must leave the margins too, or writers would wait for each following rewrite.
+func (s *saver) lacksRoom(j *journal.Journal) bool {
+	if j == nil || !s.d.rewritesItself() {
 		return false
 	}
-	r := d.measureRoom(j, j.Bytes())
-	return r.until(rewriteMargins) < 0 || why == engine.SnapshotRewrite && r.bytes() < 2*r.worthBytes
+	r := s.d.measureRoom(j, j.Bytes())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	neededBytes := 2 * r.worthBytes
+	if s.abortEarly != nil {
+		neededBytes += rewriteMargins * r.marginBytes()
+	}
+	return r.until(rewriteMargins) < 0 || s.now.Reason == engine.SnapshotRewrite && r.bytes() < neededBytes
+}
+
+// cancelEarly ends an early rewrite, if one is running.
+func (s *saver) cancelEarly() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.abortEarly != nil {
+		s.abortEarly(engine.ErrSnapshotCancelled)
+	}
 }
 
 // takeSnapshot is snapshot.Take, and lets the budget know when the wait for other snapshots is over. The caller resets cutting.
@@ -200,8 +218,11 @@ func (d *Data) reviewBudget(refused bool) {
 	}
 	r := d.measureRoom(j, b.removableBytes(j))
 	if !r.fits {
-		b.allowanceBytes.Store(unlimitedBytes)
-		return
+		if !state.Running {
+			b.allowanceBytes.Store(unlimitedBytes)
+			return
+		}
+		d.saver.cancelEarly() // another program has taken the room. Writers wait until the snapshot has returned its own
 	}
 	allowanceBytes := r.until(holdMargins)
 	if allowanceBytes < 0 && d.rewriteIsBlocked() {
@@ -218,7 +239,7 @@ func (d *Data) reviewBudget(refused bool) {
 	case d.checkpointed():
 		d.backend.HurryFlush()
 	case !state.Running:
-		_, _ = d.saver.enqueue(wanted{why: engine.SnapshotRewrite, scheduled: true}, false) // another snapshot may have begun meanwhile
+		_, _ = d.saver.enqueue(wanted{why: engine.SnapshotRewrite, scheduled: true, early: true}, false) // another snapshot may have begun meanwhile
 	}
 }
 

@@ -49,13 +49,15 @@ type saver struct {
 	now   engine.SnapshotState
 	queue []wanted
 	// abort cancels the snapshot that is running; nil if there is none that may be cancelled.
-	abort     context.CancelCauseFunc
-	scheduled bool  // that snapshot is wanted.scheduled
-	logWish   *bool // the log is to be switched so
-	foreign   *foreign
-	logDue    bool  // the log could not be switched on, and is to be
-	logSize   int64 // of the log, when the last snapshot was complete
-	tried     time.Time
+	abort context.CancelCauseFunc
+	// abortEarly cancels the running snapshot if that is wanted.early, and is nil otherwise.
+	abortEarly context.CancelCauseFunc
+	scheduled  bool  // that snapshot is wanted.scheduled
+	logWish    *bool // the log is to be switched so
+	foreign    *foreign
+	logDue     bool  // the log could not be switched on, and is to be
+	logSize    int64 // of the log, when the last snapshot was complete
+	tried      time.Time
 
 	wake    chan struct{}
 	ctx     context.Context
@@ -77,6 +79,8 @@ type wanted struct {
 	needed, cancelled bool
 	// scheduled marks a snapshot that the settings want, and no client.
 	scheduled bool
+	// early marks a rewrite that only the logBudget wants.
+	early bool
 }
 
 func newSaver(d *Data) *saver {
@@ -316,6 +320,8 @@ func (s *saver) next() bool {
 			abort(engine.ErrSnapshotCancelled)
 		} else if r.cancellable() {
 			s.abort, s.scheduled = abort, r.scheduled
+		} else if r.early {
+			s.abortEarly = abort
 		}
 		s.now.Scheduled = false
 		for _, other := range s.queue {
@@ -336,6 +342,9 @@ func (s *saver) next() bool {
 		if err == nil {
 			err = s.take(ctx, r.why, false)
 		}
+		s.mu.Lock()
+		s.abortEarly = nil
+		s.mu.Unlock()
 		r.over <- err
 	}
 	return wish != nil || other != nil || asked
@@ -662,7 +671,7 @@ func (s *saver) tidy(store *snapshots.Store, j *journal.Journal) {
 	kept, err := store.Keep(int(d.engine.Params.Int("snapshot_keep")))
 	for err == nil && len(kept) > 0 && !d.checkpointed() {
 		oldest := kept[len(kept)-1]
-		if err = d.dropLogBefore((*journal.Position)(oldest.Journal), j); err != nil || len(kept) == 1 || !d.lacksRoom(j, s.state().Reason) {
+		if err = d.dropLogBefore((*journal.Position)(oldest.Journal), j); err != nil || len(kept) == 1 || !s.lacksRoom(j) {
 			break
 		}
 		d.log.Warn("the disk has no room for snapshot_keep snapshots and their AOF: the oldest is deleted", "number", oldest.Number)

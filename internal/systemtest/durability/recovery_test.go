@@ -156,11 +156,10 @@ func TestFullDisk(t *testing.T) {
 	}
 	s := systemtest.StartDurable(t, dir, "everysec", 1)
 	c := testkit.Connect(t, s)
-	value := strings.Repeat("x", 64<<10)
 	acked := 0
 	refused := false
 	for i := 0; i < 2000 && !refused; i++ {
-		v, err := c.Do("SET", "key"+strconv.Itoa(i), value)
+		v, err := c.Do("SET", "key"+strconv.Itoa(i), incompressible(i))
 		switch {
 		case err != nil: // the reply was not given, because it could not be kept
 			c = testkit.Connect(t, s)

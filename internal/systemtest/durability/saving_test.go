@@ -158,9 +158,9 @@ func TestAlwaysStops(t *testing.T) {
 	dir := systemtest.SmallDisk(t, "24m")
 	s := systemtest.StartDurable(t, dir, "always", 1)
 	c := testkit.Connect(t, s)
-	value, acked := strings.Repeat("x", 64<<10), 0
+	acked := 0
 	for ; acked < 1000; acked++ {
-		if v, err := c.Do("SET", "key"+strconv.Itoa(acked), value); err != nil || v.Text() != "OK" {
+		if v, err := c.Do("SET", "key"+strconv.Itoa(acked), incompressible(acked)); err != nil || v.Text() != "OK" {
 			break
 		}
 	}

@@ -94,6 +94,46 @@ func TestRewriteLeavesRoomForTheNext(t *testing.T) {
 	c.randomLoad(200*mib, 56*mib)
 }
 
+// The rewrite is held at its first write, and meanwhile another program takes the space that the rewrite needs.
+func TestEarlyRewriteYieldsToAnotherProgram(t *testing.T) {
+	c := newCell(t, inMemory, 2)
+	c.startOnCrampedDisk("--auto-aof-rewrite-percentage", "0")
+	c.randomLoad(32*mib, 32*mib)
+	testkit.Must(t, c.conn, "SAVE")
+	c.randomLoad(12*mib, 32*mib)
+	held, release := testkit.Hold(t, c.server.PID, "pwrite64", filepath.Join(c.dir, "snapshots", "snapshot-000002-0001.hks"))
+	takeSpace := func(name string) {
+		if err := os.WriteFile(filepath.Join(filepath.Dir(c.dir), name), make([]byte, 32*mib), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	takeSpace("first")
+	testkit.Must(t, c.conn, "CONFIG", "SET", "auto-aof-rewrite-percentage", "100")
+	testkit.Eventually(t, "the rewrite", held)
+	takeSpace("second")
+	c.healthNames(diskStalled)
+	release()
+	c.logNames("snapshot cancelled")
+	if c.recovers(); strings.Contains(c.server.Log(), "no space left") {
+		t.Error("the disk has filled")
+	}
+}
+
+// Five snapshots do not fit. Three would, but would leave the AOF so little room that writers waited for each rewrite.
+func TestEarlyRewriteLeavesTheMargins(t *testing.T) {
+	c := newCell(t, inMemory, 2)
+	c.dir = filepath.Join(systemtest.SmallDisk(t, "190m"), "data")
+	c.start("--snapshot-keep", "5")
+	c.randomLoad(40*mib, 40*mib)
+	for range 3 {
+		testkit.Must(t, c.conn, "SAVE")
+	}
+	c.randomLoad(160*mib, 40*mib)
+	if rewrites := c.info("aof_rewrites"); rewrites > 5 {
+		t.Errorf("%d rewrites for 160 MiB", rewrites)
+	}
+}
+
 func TestBudgetHoldsFromTheStart(t *testing.T) {
 	c := newCell(t, inMemory, 2)
 	c.startOnCrampedDisk()

@@ -221,7 +221,8 @@ func TestASnapshotReplacesAFailedAOF(t *testing.T) {
 				dir := quickDir(t)
 				must(t, os.Mkdir(dir+"/journal", 0o700))
 				systemtest.MountSmallDisk(t, dir+"/journal", "8m")
-				flags := []string{"--worker-threads", "2", "--storage-checkpoint-interval", "3600", "--snapshot-enabled", strconv.FormatBool(command == "PING")}
+				flags := []string{"--worker-threads", "2", "--storage-checkpoint-interval", "3600", "--snapshot-enabled", strconv.FormatBool(command == "PING"),
+					"--auto-aof-rewrite-percentage", "0"} // or the AOF would not fill the disk
 				p := launch(t, name, dir, flags...)
 				p.do("INCR counter", "SAVE", "INCR counter")
 				p.overwriteUntilRefused(noise(0))
