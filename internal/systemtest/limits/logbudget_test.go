@@ -29,6 +29,13 @@ const (
 func (c *cell) startOnCrampedDisk(flags ...string) {
 	c.t.Helper()
 	c.dir = filepath.Join(systemtest.SmallDisk(c.t, crampedDisk), "data")
+	if c.column == onRocksDB { // whose files hold overwritten values until a compaction, and can take such a disk themselves
+		folder := filepath.Join(c.dir, "backend")
+		if err := os.MkdirAll(folder, 0o700); err != nil {
+			c.t.Fatal(err)
+		}
+		systemtest.MountSmallDisk(c.t, folder, "1g")
+	}
 	c.start(flags...)
 }
 
