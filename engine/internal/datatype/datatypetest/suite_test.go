@@ -360,7 +360,7 @@ func testDocumentsAtSites(t *testing.T) {
 		a.must("CRDT.RESUME", "2")
 		testkit.Eventually(t, "the edits to arrive", func() bool { return a.read(s, key).shared == expected[key].changed.shared })
 		a.demote()
-		testkit.AwaitReply(t, a, testkit.Ask(t, b, "CRDT.DIGEST"), "CRDT.DIGEST")
+		testkit.Eventually(t, "the sites to agree", func() bool { return testkit.Ask(t, a, "CRDT.DIGEST") == testkit.Ask(t, b, "CRDT.DIGEST") })
 		b.must("RENAME", key, "renamed")
 		testkit.AwaitReply(t, a, "(integer) 0", "EXISTS", key)
 		testkit.Eventually(t, "the new name to arrive", func() bool { return a.read(s, "renamed") == expected[key].changed })
