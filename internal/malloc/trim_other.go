@@ -3,3 +3,5 @@
 package malloc
 
 func trim() {}
+
+func allocatedBytes() int64 { return 0 }

@@ -50,6 +50,7 @@ type store struct {
 	pageBytes int64
 	guard     backend.Guard
 	files     fileState
+	pool      pagePool
 
 	// Each read and each view holds envMu for reading. reopen holds it to replace env, which is nil if that has failed.
 	envMu sync.RWMutex
@@ -70,7 +71,7 @@ func (s *store) Flushed() uint64 { return s.flushed.Load() }
 // Flush has nothing to do, as each commit is synced.
 func (s *store) Flush() error { return s.guard.Do(func() error { return nil }) }
 
-// PageBytes implements backend.PageCopier. LMDB keeps the memory of its largest transaction for the later ones.
+// PageBytes implements backend.PageCopier. The copies stay in a pagePool.
 func (s *store) PageBytes() int64 { return s.pageBytes }
 
 // Stats counts no memory, because LMDB does not tell how many copies of pages it keeps.

@@ -71,6 +71,12 @@ func (s *store) oldestSeen(latest uintptr) uintptr {
 	return latest
 }
 
+func (s *store) hasViews() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.views) > 0
+}
+
 // readError is nil for nil and for a record that is not there.
 func (s *store) readError(err error) error {
 	if exceptNotFound(err) == nil {

@@ -10,11 +10,11 @@ import (
 // When LMDB fails to write the last page of a commit, it refuses all transactions, reads too, with MDB_PANIC until its
 // environment is opened again. The file then has the commit as a whole, or not at all.
 
-// reopenTries is how often reopenIfPanicked looks for a moment without readers, a millisecond apart.
+// reopenTries is how often reopen looks for a moment without readers, a millisecond apart.
 const reopenTries = 100
 
 var (
-	errNotReopened = errors.New("it could not be opened again after a failed write")
+	errNotReopened = errors.New("it could not be opened again")
 	errBeingRead   = errors.New("a snapshot is still reading it")
 )
 
@@ -32,6 +32,11 @@ func (s *store) reopenIfPanicked() error {
 	if s.env != nil && cause(s.env.View(func(*transaction) error { return nil })) != errPanic {
 		return nil
 	}
+	return s.reopen()
+}
+
+// reopen replaces env at a moment without readers. It needs files.mu.
+func (s *store) reopen() error {
 	// To wait in Lock would stop a reader that reads again from inside Iterate, and so never end.
 	for tries := 1; !s.envMu.TryLock(); tries++ {
 		if tries == reopenTries {
@@ -51,6 +56,6 @@ func (s *store) reopenIfPanicked() error {
 func (s *store) closeEnv() {
 	if s.env != nil {
 		_ = s.env.Close() // fails only for one that is closed
-		s.env = nil
+		s.env, s.pool.bytes = nil, 0
 	}
 }

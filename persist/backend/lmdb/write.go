@@ -33,7 +33,10 @@ func (s *store) Apply(b *backend.Batch) error {
 		if budget := s.options.MemoryBytes; budget > 0 && int64(b.Bytes()) > budget {
 			defer malloc.Trim()
 		}
-		return s.verified(func() error { return s.applyOrReopen(b) })
+		return s.verified(func() error {
+			defer s.reviewPool(b)
+			return s.applyOrReopen(b)
+		})
 	})
 }
 
@@ -159,10 +162,12 @@ func deleteSegments(txn *transaction, t tree, first []byte, number uint64) error
 // exact length afterwards, which also gives back what a failed commit has written.
 func (s *store) commit(growthBytes int64, change func(*transaction) error) error {
 	_ = s.file.Truncate(s.fileBytes.Load() + growthBytes + mapSpareBytes) // if it matters, the commit fails too
+	allocated := malloc.AllocatedBytes()
 	err := s.explain(s.env.Update(func(txn *transaction) error {
 		txn.RawRead = true
 		return change(txn)
 	}))
+	s.pool.bytes += malloc.AllocatedBytes() - allocated
 	// After any other failure the disk may have the commit all the same, and then needs its pages.
 	if err == nil || errors.Is(err, backend.ErrFull) {
 		trimErr := s.measure()
