@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"hyperkv/internal/accounts"
+	"hyperkv/internal/config"
 	"hyperkv/shard"
 	"hyperkv/shard/evict"
 )
@@ -24,7 +25,7 @@ type eviction struct {
 
 var evictionSettings = []string{
 	"maxmemory", "maxmemory-policy", "maxmemory-samples", "maxmemory-eviction-tenacity", "lfu-log-factor", "lfu-decay-time",
-	"memory-usage-threshold", "eviction-batch-size", "lazyfree-lazy-eviction", "import-mode",
+	"memory-usage-threshold", "eviction-batch-size", "lazyfree-lazy-eviction", "import-mode", "site_peers",
 }
 
 // followEvictionSettings gives the shards their limit, now and whenever it changes.
@@ -66,6 +67,9 @@ func (e *Engine) setLimit(value func(name string) string) {
 		Lazy:  value("lazyfree-lazy-eviction") == "yes",
 
 		MaxMemory: number("maxmemory"),
+	}
+	if site := e.Params.Int("site_id"); site != 0 {
+		l.OtherSites = int64(config.OtherSites(int(site), value("site_peers")))
 	}
 	keepsAllKeys := importing && !e.hasBackend() // demotion loses no key
 	if l.Rules.Order != evict.None && !keepsAllKeys {

@@ -192,25 +192,28 @@ func (s *Shard) indexBytes(database int) int64 {
 // RoomForIndexes reports whether the indexes of a database may take more memory now, and if not, whether eviction or demotion is
 // making room. A server that has to keep all values in memory, such as a replica, always has room. Owned by the turn.
 func (s *Shard) RoomForIndexes(database int) (hasRoom, makesRoom bool) {
-	return s.roomForIndexes(database, accounts.IndexGrace)
+	return s.roomForIndexes(database, accounts.IndexGrace, 1)
 }
 
 // RoomForAcceptedDocuments is RoomForIndexes for the documents of writes or of a start. Nobody can refuse those any more, so
-// a quota gives way further than for a new index.
+// a quota gives way further than for a new index. And a site has to hold what every site has accepted under its own limits.
 func (s *Shard) RoomForAcceptedDocuments(database int) (hasRoom, makesRoom bool) {
-	return s.roomForIndexes(database, accounts.AcceptedIndexes)
+	return s.roomForIndexes(database, accounts.AcceptedIndexes, 1+s.set.limit.Load().OtherSites)
 }
 
-func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share) (hasRoom, makesRoom bool) {
+func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share, sites int64) (hasRoom, makesRoom bool) {
 	set, follows := s.set, s.role.follows.Load()
 	if !set.mayEvict() {
 		return true, false
 	}
 	s.measure() // a query inside a unit indexes many documents before the unit ends
 	for _, q := range set.quotasOf(database) {
-		if used, limit := q.Usage(); used-limit > overQuota.Of(limit) && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
+		if used, limit := q.Usage(); used/sites-limit > overQuota.Of(limit) && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
 			return false, false
 		}
+	}
+	if set.disk.Load() != nil { // merged values can be demoted
+		sites = 1
 	}
 	l := set.limit.Load()
 	most := l.MaxMemory + accounts.IndexGrace.Of(l.MaxMemory)
@@ -218,7 +221,7 @@ func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share) (hasRoom
 	case l.MaxMemory == 0:
 		return true, false
 	case follows && set.limitsByShare(): // Used may not count this shard, whose leader stops within most
-		return set.Bytes() <= most+accounts.IndexGrace.Of(l.MaxMemory), false
+		return set.Bytes()/sites <= most+accounts.IndexGrace.Of(l.MaxMemory), false
 	case set.UsedAtMost() <= l.MaxMemory:
 		return true, false
 	case l.Bytes > 0:
@@ -228,7 +231,10 @@ func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share) (hasRoom
 		_, transient := set.transientBytes()
 		most += transient
 	}
-	return set.Used() <= most, l.Bytes > 0 && !set.Exhausted()
+	if l.Bytes > 0 && !set.Exhausted() {
+		return set.Used() <= most, true
+	}
+	return set.Used()/sites <= most, false
 }
 
 // Stored returns what the shard has under a key: also a stub, a key whose time has come, or a stray. Owned by the turn.

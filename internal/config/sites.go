@@ -41,8 +41,13 @@ func (sitePeers) parse(in input) (value, error) {
 
 // OtherSites is how many sites site_peers names beside the server's own.
 func (c *Config) OtherSites() int {
-	peers := SitePeers(c.Text("site_peers"))
 	own, _ := strconv.Atoi(c.Text("site_id")) // its syntax has been checked
+	return OtherSites(own, c.Text("site_peers"))
+}
+
+// OtherSites is how many sites a value of site_peers names beside a server's own.
+func OtherSites(own int, sitePeers string) int {
+	peers := SitePeers(sitePeers)
 	delete(peers, own)
 	return len(peers)
 }

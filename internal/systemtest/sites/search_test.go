@@ -1,6 +1,8 @@
 package sites
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"hyperkv/internal/testkit"
@@ -25,4 +27,31 @@ func TestEachSiteIndexesMergedWritesByItsOwnDefinitions(t *testing.T) {
 	testkit.Expect(t, b, "1) (integer) 0", "FT.SEARCH", "books", "*")
 	b.do("FLUSHALL")
 	testkit.Expect(t, b, "(empty array)", "FT._LIST")
+}
+
+func TestSitesIndexWhatBothHaveAcceptedUpToTheirLimits(t *testing.T) {
+	for name, limit := range map[string][]string{
+		"max_memory": {"--max-memory", "8mb", "--eviction-policy", "noeviction"},
+		"volatile":   {"--max-memory", "32mb", "--eviction-policy", "volatile-lru"},
+		"quota":      {"--database-limits", "db=0 maxmemory=4mb", "--eviction-policy", "noeviction"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			all, documents, body := startSites(t, 2, limit...), 0, strings.Repeat("whale ", 5000) // too long to be indexed at once
+			all[0].do("CRDT.PAUSE 2")
+			for _, s := range all {
+				s.do("FT.CREATE books SCHEMA year NUMERIC body TEXT")
+				for !strings.Contains(testkit.Ask(t, s, "HSET", fmt.Sprint("book:", documents), "year", "1851", "body", body), "OOM") {
+					documents++
+					s.do("FT.SEARCH books year LIMIT 0 0") // waits for the index, so that the next write counts it
+				}
+			}
+			all[0].do("CRDT.RESUME 2")
+			agree(all...)
+			all[1].kill()
+			all[1].start(limit...)
+			for _, s := range all {
+				s.await(fmt.Sprint("1) (integer) ", documents), "FT.SEARCH", "books", "@year:[1851 1851]", "LIMIT", "0", "0")
+			}
+		})
+	}
 }
