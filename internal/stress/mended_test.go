@@ -33,6 +33,10 @@ var mendedStories = []string{
 	"seed=36831 setup=cross-slot policy=allkeys-lru shards=8 apps=presence collections=few fill=100% events=flush@1:5-12 then=restore",
 	// A Raft snapshot that reads large lists whole from disk.
 	"seed=485335 setup=cross-slot backend=rocksdb shards=8 apps=queue value=1MiB collections=few fill=400% events=snapshot@0:9-9,snapshot@1:11-11",
+	// An index that stops at a site's own limits, although each site has written up to them.
+	"seed=769265 setup=two-sites shards=1 limits=tenant apps=products,carts tags=hot fill=100% events=old-volume@0:8-11 then=export",
+	// The pages of LMDB's largest transaction, which stay in its pool.
+	"seed=525241 setup=cluster-site backend=lmdb disk=tight apps=presence value=10KB collections=few tags=hot fill=400% events=reshard@0:4-5,drain@0:0-7,kill@0:0-4,transfer@0:7-10 then=restart",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {

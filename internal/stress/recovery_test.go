@@ -22,7 +22,7 @@ func (s *server) writeCanaries() error {
 
 // recover waits until each server is ready and takes writes, unless it is full.
 func (w *world) recover() bool {
-	return w.require(staysDown, onEach(w.members(), func(s *server) error {
+	serves := onEach(w.members(), func(s *server) error {
 		for number := range canaries {
 			r := s.writable().ask("SET", "recovered:"+itoa(number), "1")
 			if isFull := w.wasFull.Load() || w.has("tight"); r.err != nil && (!r.saysFull() || !isFull) {
@@ -33,7 +33,11 @@ func (w *world) recover() bool {
 			return nil
 		}
 		return s.ready()
-	}))
+	})
+	if w.has(exceptions[fullCopy].in) && w.await(*patience/4, serves) != nil && w.exitedOnFullDisk.Load() {
+		w.addDiskSpace()
+	}
+	return w.require(staysDown, serves)
 }
 
 func (w *world) stopAll() bool {

@@ -123,6 +123,9 @@ func (s *server) kill() {
 	if !p.Running() && !s.isStopping && !s.isRedis {
 		text := strings.TrimSpace(p.Log())
 		mayExit = mayExit && namesFullDisk.MatchString(text[max(0, len(text)-4096):])
+		if mayExit {
+			w.exitedOnFullDisk.Store(true)
+		}
 		lastLine, locked := text[strings.LastIndex(text, "\n")+1:], exceptions[exitOnLock]
 		if !mayExit && (!w.has(locked.in) || !strings.Contains(lastLine, locked.sentence)) {
 			w.report(exited, "%v, %v: %s", s, p.State(), text[max(0, len(text)-300):])
