@@ -19,7 +19,7 @@ import (
 //
 //  1. An AOF that leaves less than two margins of its room crowds the disk. It is rewritten, whatever the rewrite threshold says.
 //  2. With less than one margin left, writers wait until the rewrite has made room.
-//  3. Behind a new snapshot, older snapshots are deleted with their part of the AOF while room is short: see lacksRoom.
+//  3. Behind an automatic snapshot, older snapshots are deleted with their part of the AOF while room is short: see lacksRoom.
 //  4. The commit log, which only saves syncs, gets an eighth of the free space.
 //
 // Writers wait only for a rewrite that can help. So the budget does not apply to an AOF that is small, to a snapshot that
@@ -58,7 +58,7 @@ const (
 
 // A logRoom is one measurement of the AOF and its disk.
 type logRoom struct {
-	logBytes int64
+	logBytes, freeBytes int64
 	// An AOF is worth a rewrite from worthBytes on. If it has less than twice that room, half of its room is, down to worthBytesMin.
 	worthBytes, worthBytesMin int64
 	// spareBytes is the free space that the rewrite does not need. It may be negative.
@@ -112,13 +112,15 @@ func (d *Data) measureRoom(j *journal.Journal, logBytes int64) logRoom {
 	} else if w := d.budget.writer.Load(); w != nil {
 		likely, most = max(likely-w.Bytes(), 0), max(most-w.Bytes(), 0)
 	}
-	r.spareBytes = min(diskspace.Free(logFolder), unlimitedBytes) - j.UnwrittenBytes()
+	r.freeBytes = min(diskspace.Free(logFolder), unlimitedBytes)
+	r.spareBytes = r.freeBytes - j.UnwrittenBytes()
 	if _, err := os.Stat(rewriteFolder); err != nil { // the first snapshot creates the folder
 		rewriteFolder = d.o.Config.DataDir
 	}
-	r.fits = diskspace.Free(rewriteFolder) >= likely
 	if diskspace.Shared(logFolder, rewriteFolder) {
-		r.spareBytes -= most
+		r.fits, r.spareBytes = r.freeBytes >= likely, r.spareBytes-most
+	} else {
+		r.fits = diskspace.Free(rewriteFolder) >= likely
 	}
 	return r
 }
@@ -136,18 +138,17 @@ func (d *Data) crowdsDisk(j *journal.Journal) bool {
 // lacksRoom reports whether older snapshots have to go behind a new one. A rewrite must also leave room for the next rewrite: for an
 // AOF that is worth one, and for a snapshot that has grown by as much. Otherwise the disk would fill before that rewrite was due.
 // An early rewrite must leave the margins too, or writers would wait for each following rewrite.
+// Behind a snapshot that a client has asked for, snapshot_keep holds.
 func (s *saver) lacksRoom(j *journal.Journal) bool {
-	if j == nil || !s.d.rewritesItself() {
+	if j == nil || !s.taking.scheduled || !s.d.rewritesItself() {
 		return false
 	}
 	r := s.d.measureRoom(j, j.Bytes())
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	neededBytes := 2 * r.worthBytes
-	if s.abortEarly != nil {
+	if s.taking.early {
 		neededBytes += rewriteMargins * r.marginBytes()
 	}
-	return r.until(rewriteMargins) < 0 || s.now.Reason == engine.SnapshotRewrite && r.bytes() < neededBytes
+	return r.until(rewriteMargins) < 0 || s.taking.why == engine.SnapshotRewrite && r.bytes() < neededBytes
 }
 
 // cancelEarly ends an early rewrite, if one is running.
@@ -208,15 +209,17 @@ func (b *logBudget) removableBytes(j *journal.Journal) int64 {
 // reviewBudget begins a rewrite that is due, and renews the allowance. Called by review.
 func (d *Data) reviewBudget(refused bool) {
 	b, j := &d.budget, d.journal.Load()
-	if j != nil {
-		j.BoundCommitLog(diskspace.Free(d.folder(datadir.Journal)) / marginParts)
-	}
-	state := d.saver.state() // before the measurement, so that a rewrite which ends meanwhile is not followed by a needless one
-	if j == nil || refused || state.Failures >= rewriteTriesMax && !d.checkpointed() || d.backend.Failed() != nil || !d.rewritesItself() {
+	if j == nil {
 		b.allowanceBytes.Store(unlimitedBytes)
 		return
 	}
+	state := d.saver.state() // before the measurement, so that a rewrite which ends meanwhile is not followed by a needless one
 	r := d.measureRoom(j, b.removableBytes(j))
+	j.BoundCommitLog(r.freeBytes / marginParts)
+	if refused || state.Failures >= rewriteTriesMax && !d.checkpointed() || d.backend.Failed() != nil || !d.rewritesItself() {
+		b.allowanceBytes.Store(unlimitedBytes)
+		return
+	}
 	if !r.fits {
 		if !state.Running {
 			b.allowanceBytes.Store(unlimitedBytes)
@@ -230,8 +233,7 @@ func (d *Data) reviewBudget(refused bool) {
 	}
 	b.allowanceBytes.Store(allowanceBytes)
 	if allowanceBytes < 0 && !b.warned {
-		d.log.Warn("the AOF has nearly filled the disk: writes wait for its rewrite", "aof_bytes", j.Bytes(),
-			"free_bytes", diskspace.Free(d.folder(datadir.Journal)))
+		d.log.Warn("the AOF has nearly filled the disk: writes wait for its rewrite", "aof_bytes", j.Bytes(), "free_bytes", r.freeBytes)
 	}
 	b.warned = allowanceBytes < 0
 	switch {

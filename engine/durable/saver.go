@@ -40,10 +40,12 @@ type saver struct {
 	doubtful bool
 	// exchanging says that the dataset is being replaced, so that clients do nothing. Of run.
 	exchanging bool
-	deleted    deletions
-	rescue     rescue
-	repair     logRepair
-	flushes    flushSaves
+	// taking is the request whose snapshot is being taken, or zero. Of run.
+	taking  wanted
+	deleted deletions
+	rescue  rescue
+	repair  logRepair
+	flushes flushSaves
 
 	mu    sync.Mutex // guards what follows
 	now   engine.SnapshotState
@@ -340,7 +342,9 @@ func (s *saver) next() bool {
 	if asked {
 		err := s.mendFiles(r.why)
 		if err == nil {
+			s.taking = r
 			err = s.take(ctx, r.why, false)
+			s.taking = wanted{}
 		}
 		s.mu.Lock()
 		s.abortEarly = nil
@@ -680,7 +684,7 @@ func (s *saver) tidy(store *snapshots.Store, j *journal.Journal) {
 	if err != nil {
 		d.log.Warn("what a snapshot has made superfluous could not be removed", "err", err)
 	}
-	if !d.checkpointed() {
+	if !d.checkpointed() && (s.taking.scheduled || !d.crowdsDisk(j)) { // only an automatic snapshot has done all to make room
 		d.noteRewrite(j)
 	}
 }

@@ -126,6 +126,22 @@ func TestEarlyRewriteYieldsToAnotherProgram(t *testing.T) {
 	}
 }
 
+// Each snapshot fits, although it leaves less room than an automatic rewrite would.
+func TestSnapshotKeepHoldsForAClientsSnapshot(t *testing.T) {
+	c := newCell(t, inMemory, 2)
+	c.dir = filepath.Join(systemtest.SmallDisk(t, "28m"), "data")
+	c.start("--snapshot-keep", "5")
+	c.randomLoad(4*mib, 4*mib)
+	for range 3 {
+		testkit.Must(t, c.conn, "SAVE")
+	}
+	testkit.Must(t, c.conn, "BGREWRITEAOF")
+	testkit.Eventually(t, "the rewrite", func() bool { return c.info("aof_rewrites") == 1 && c.info("aof_rewrite_in_progress") == 0 })
+	if kept, _ := filepath.Glob(filepath.Join(c.dir, "snapshots", "snapshot-*-0000.hks")); len(kept) != 4 {
+		t.Errorf("these of four snapshots are kept: %v", kept)
+	}
+}
+
 // Five snapshots do not fit. Three would, but would leave the AOF so little room that writers waited for each rewrite.
 func TestEarlyRewriteLeavesTheMargins(t *testing.T) {
 	c := newCell(t, inMemory, 2)
