@@ -198,7 +198,11 @@ func (s *Shard) RoomForIndexes(database int) (hasRoom, makesRoom bool) {
 // RoomForAcceptedDocuments is RoomForIndexes for the documents of writes or of a start. Nobody can refuse those any more, so
 // a quota gives way further than for a new index. And a site has to hold what every site has accepted under its own limits.
 func (s *Shard) RoomForAcceptedDocuments(database int) (hasRoom, makesRoom bool) {
-	return s.roomForIndexes(database, accounts.AcceptedIndexes, 1+s.set.limit.Load().OtherSites)
+	sites := int64(1)
+	if s.set.disk.Load() == nil { // a Backend keeps max_memory by demoting what is merged
+		sites += s.set.limit.Load().OtherSites
+	}
+	return s.roomForIndexes(database, accounts.AcceptedIndexes, sites)
 }
 
 func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share, sites int64) (hasRoom, makesRoom bool) {
@@ -211,9 +215,6 @@ func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share, sites in
 		if used, limit := q.Usage(); used/sites-limit > overQuota.Of(limit) && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
 			return false, false
 		}
-	}
-	if set.disk.Load() != nil { // merged values can be demoted
-		sites = 1
 	}
 	l := set.limit.Load()
 	most := l.MaxMemory + accounts.IndexGrace.Of(l.MaxMemory)

@@ -42,7 +42,7 @@ func (s *store) Apply(b *backend.Batch) error {
 
 func (s *store) applyOrReopen(b *backend.Batch) error {
 	if err := s.reopenIfPanicked(); err != nil {
-		return fmt.Errorf("open lmdb in %s again after a failed write: %w", s.options.Dir, err)
+		return fmt.Errorf("open lmdb in %s again: %w", s.options.Dir, err)
 	}
 	err := s.apply(b)
 	if errors.Is(err, backend.ErrFull) && !s.settled && s.settle() == nil {
