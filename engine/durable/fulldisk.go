@@ -281,6 +281,7 @@ func (s *saver) dropAllBefore(m *snapshots.Manifest) error {
 	store, err := s.open()
 	if err == nil {
 		_, err = store.Keep(1)
+		s.d.budget.olderBytes.Store(0)
 	}
 	if err != nil {
 		return err
@@ -305,7 +306,7 @@ func (d *Data) journalBytes() (int64, error) {
 	return journal.ClosedBytes(disk.Reading{}, d.folder(datadir.Journal))
 }
 
-// makeRoom is for a BGREWRITEAOF or an overdue rewrite on a full disk. It gives up the older snapshots, if the newest can be read.
+// makeRoom is for an early rewrite, and for a BGREWRITEAOF or an overdue rewrite on a full disk. It gives up the older snapshots, if the newest can be read.
 func (s *saver) makeRoom() error {
 	dir := s.d.folder(datadir.Snapshots)
 	all, damaged, err := snapshots.List(disk.Reading{}, dir)

@@ -20,6 +20,7 @@ import (
 //  1. An AOF that leaves less than two margins of its room crowds the disk. It is rewritten, whatever the rewrite threshold says.
 //  2. With less than one margin left, writers wait until the rewrite has made room.
 //  3. Behind an automatic snapshot, older snapshots are deleted with their part of the AOF while room is short: see lacksRoom.
+//     They are also deleted before an early rewrite that needs their space.
 //  4. The commit log, which only saves syncs, gets an eighth of the free space.
 //
 // Writers wait only for a rewrite that can help. So the budget does not apply to an AOF that is small, to a snapshot that
@@ -31,6 +32,8 @@ type logBudget struct {
 	allowanceBytes atomic.Int64
 	// writer belongs to the snapshot that is being written; nil as a rule.
 	writer atomic.Pointer[snapshots.Writer]
+	// olderBytes is the size of the snapshots before the newest, which an early rewrite may delete.
+	olderBytes atomic.Int64
 	// cutting says that the saver has got the engine's Cutting for that snapshot.
 	cutting atomic.Bool
 	// warned says that the server log has told of waiting writers. Owned by Data.review.
@@ -63,8 +66,8 @@ type logRoom struct {
 	worthBytes, worthBytesMin int64
 	// spareBytes is the free space that the rewrite does not need. It may be negative.
 	spareBytes int64
-	// fits says that the rewrite has a chance.
-	fits bool
+	// fits says that the rewrite has a chance, and needsOlder that the older snapshots have to go first.
+	fits, needsOlder bool
 }
 
 // until is how much the AOF may grow until only so many margins are left. It is negative beyond that size.
@@ -107,21 +110,26 @@ func (d *Data) measureRoom(j *journal.Journal, logBytes int64) logRoom {
 	logFolder, rewriteFolder := d.folder(datadir.Journal), d.folder(datadir.Snapshots)
 	likely, most := d.rewriteBytes(logBytes)
 	r := logRoom{logBytes: logBytes, worthBytes: max(d.roomToOpen(), likely/4), worthBytesMin: max(d.roomToOpen(), likely/16)}
+	var olderBytes int64
 	if d.checkpointed() {
 		rewriteFolder = d.folder(datadir.Backend)
 	} else if w := d.budget.writer.Load(); w != nil {
 		likely, most = max(likely-w.Bytes(), 0), max(most-w.Bytes(), 0)
+	} else {
+		olderBytes = d.budget.olderBytes.Load()
 	}
 	r.freeBytes = min(diskspace.Free(logFolder), unlimitedBytes)
 	r.spareBytes = r.freeBytes - j.UnwrittenBytes()
 	if _, err := os.Stat(rewriteFolder); err != nil { // the first snapshot creates the folder
 		rewriteFolder = d.o.Config.DataDir
 	}
+	rewriteFreeBytes := r.freeBytes
 	if diskspace.Shared(logFolder, rewriteFolder) {
-		r.fits, r.spareBytes = r.freeBytes >= likely, r.spareBytes-most
+		r.spareBytes -= most
 	} else {
-		r.fits = diskspace.Free(rewriteFolder) >= likely
+		rewriteFreeBytes = diskspace.Free(rewriteFolder)
 	}
+	r.fits, r.needsOlder = rewriteFreeBytes >= likely-olderBytes, olderBytes > 0 && rewriteFreeBytes < most
 	return r
 }
 
@@ -149,6 +157,29 @@ func (s *saver) lacksRoom(j *journal.Journal) bool {
 		neededBytes += rewriteMargins * r.marginBytes()
 	}
 	return r.until(rewriteMargins) < 0 || s.taking.why == engine.SnapshotRewrite && r.bytes() < neededBytes
+}
+
+// noteKept tells the budget which snapshots there are, newest first.
+func (b *logBudget) noteKept(kept []snapshots.Manifest) {
+	var olderBytes int64
+	for i := 1; i < len(kept); i++ {
+		olderBytes += kept[i].Bytes
+	}
+	b.olderBytes.Store(olderBytes)
+}
+
+// makeRoomForEarly precedes an early rewrite. If the older snapshots have to stay, the next review cancels a rewrite that does not fit.
+func (s *saver) makeRoomForEarly() {
+	d := s.d
+	if j := d.journal.Load(); j == nil || !d.measureRoom(j, j.Bytes()).needsOlder {
+		return
+	}
+	defer d.budget.olderBytes.Store(0)
+	if err := s.makeRoom(); err != nil {
+		d.log.Warn("older snapshots cannot make room for a rewrite of the AOF", "err", err)
+		return
+	}
+	d.log.Warn("the disk has no room for a rewrite of the AOF beside snapshot_keep snapshots: all but the newest are deleted")
 }
 
 // cancelEarly ends an early rewrite, if one is running.

@@ -102,6 +102,8 @@ func (s *saver) begin() {
 	}
 	s.mu.Unlock()
 	s.kept.Store(s.d.journal.Load())
+	all, _, _ := snapshots.List(disk.Reading{}, s.d.folder(datadir.Snapshots)) // snapshots that cannot be listed make no room
+	s.d.budget.noteKept(all)
 	go s.run()
 	if s.doubtful {
 		_, _ = s.enqueue(wanted{why: engine.SnapshotSave, needed: true}, false)
@@ -342,7 +344,9 @@ func (s *saver) next() bool {
 	if asked {
 		err := s.mendFiles(r.why)
 		if err == nil {
-			s.taking = r
+			if s.taking = r; r.early {
+				s.makeRoomForEarly()
+			}
 			err = s.take(ctx, r.why, false)
 			s.taking = wanted{}
 		}
@@ -681,7 +685,7 @@ func (s *saver) tidy(store *snapshots.Store, j *journal.Journal) {
 		d.log.Warn("the disk has no room for snapshot_keep snapshots and their AOF: the oldest is deleted", "number", oldest.Number)
 		kept, err = store.Keep(len(kept) - 1)
 	}
-	if err != nil {
+	if d.budget.noteKept(kept); err != nil {
 		d.log.Warn("what a snapshot has made superfluous could not be removed", "err", err)
 	}
 	if !d.checkpointed() && (s.taking.scheduled || !d.crowdsDisk(j)) { // only an automatic snapshot has done all to make room

@@ -3,6 +3,7 @@
 package limits
 
 import (
+	"fmt"
 	"errors"
 	"math"
 	"math/rand/v2"
@@ -139,6 +140,26 @@ func TestSnapshotKeepHoldsForAClientsSnapshot(t *testing.T) {
 	testkit.Eventually(t, "the rewrite", func() bool { return c.info("aof_rewrites") == 1 && c.info("aof_rewrite_in_progress") == 0 })
 	if kept, _ := filepath.Glob(filepath.Join(c.dir, "snapshots", "snapshot-*-0000.hks")); len(kept) != 4 {
 		t.Errorf("these of four snapshots are kept: %v", kept)
+	}
+}
+
+// Two snapshots that clients have asked for leave less space than a third needs.
+func TestEarlyRewriteTakesTheSpaceOfOlderSnapshots(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
+			c := newCell(t, inMemory, 2)
+			c.dir = filepath.Join(systemtest.SmallDisk(t, "128m"), "data")
+			c.start("--auto-aof-rewrite-percentage", "0")
+			c.randomLoad(44*mib, 44*mib)
+			testkit.Must(t, c.conn, "SAVE")
+			testkit.Must(t, c.conn, "SAVE")
+			if restarts {
+				c.server.Kill()
+				c.start()
+			}
+			testkit.Must(t, c.conn, "CONFIG", "SET", "auto-aof-rewrite-percentage", "100")
+			c.randomLoad(100*mib, 44*mib)
+		})
 	}
 }
 
