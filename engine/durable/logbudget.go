@@ -34,6 +34,8 @@ type logBudget struct {
 	writer atomic.Pointer[snapshots.Writer]
 	// olderBytes is the size of the snapshots before the newest, which an early rewrite may delete.
 	olderBytes atomic.Int64
+	// failedRewrites counts the early rewrites that have failed since the last snapshot. Other snapshots make no room first.
+	failedRewrites atomic.Int32
 	// cutting says that the saver has got the engine's Cutting for that snapshot.
 	cutting atomic.Bool
 	// warned says that the server log has told of waiting writers. Owned by Data.review.
@@ -86,6 +88,7 @@ func (b *logBudget) noteSnapshot(snapshotBytes, datasetBytes int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.snapshotBytes, b.datasetBytes = snapshotBytes, datasetBytes
+	b.failedRewrites.Store(0)
 }
 
 // rewriteBytes estimates how much disk space the next rewrite of an AOF takes: likely, if new data compresses as the old has, and
@@ -247,7 +250,7 @@ func (d *Data) reviewBudget(refused bool) {
 	state := d.saver.state() // before the measurement, so that a rewrite which ends meanwhile is not followed by a needless one
 	r := d.measureRoom(j, b.removableBytes(j))
 	j.BoundCommitLog(r.freeBytes / marginParts)
-	if refused || state.Failures >= rewriteTriesMax && !d.checkpointed() || d.backend.Failed() != nil || !d.rewritesItself() {
+	if refused || b.failedRewrites.Load() >= rewriteTriesMax && !d.checkpointed() || d.backend.Failed() != nil || !d.rewritesItself() {
 		b.allowanceBytes.Store(unlimitedBytes)
 		return
 	}

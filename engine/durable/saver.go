@@ -350,6 +350,9 @@ func (s *saver) next() bool {
 			err = s.take(ctx, r.why, false)
 			s.taking = wanted{}
 		}
+		if r.early && err != nil && !isCancelled(ctx) {
+			s.d.budget.failedRewrites.Add(1)
+		}
 		s.mu.Lock()
 		s.abortEarly = nil
 		s.mu.Unlock()

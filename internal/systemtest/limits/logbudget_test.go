@@ -3,8 +3,8 @@
 package limits
 
 import (
-	"fmt"
 	"errors"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -143,7 +143,7 @@ func TestSnapshotKeepHoldsForAClientsSnapshot(t *testing.T) {
 	}
 }
 
-// Two snapshots that clients have asked for leave less space than a third needs.
+// Two snapshots that clients have asked for leave less space than a third needs. That a client's third fails does not stop the rewrite.
 func TestEarlyRewriteTakesTheSpaceOfOlderSnapshots(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
@@ -153,6 +153,9 @@ func TestEarlyRewriteTakesTheSpaceOfOlderSnapshots(t *testing.T) {
 			c.randomLoad(44*mib, 44*mib)
 			testkit.Must(t, c.conn, "SAVE")
 			testkit.Must(t, c.conn, "SAVE")
+			for range 2 {
+				testkit.Expect(t, c.conn, "(error) ERR", "SAVE")
+			}
 			if restarts {
 				c.server.Kill()
 				c.start()
