@@ -1,6 +1,7 @@
 package clustertest_test
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -398,7 +399,21 @@ func TestWhoMayFollowACluster(t *testing.T) {
 	testkit.AwaitReply(t, operator.Conn, "follows node b itself", "INFO", "replication")
 	operator.Expect("REPLICAOF NO ONE;GET k", "OK; v")
 
-	tool, again := client{TB: t, Conn: cluster.Dial(a)}, client{TB: t, Conn: cluster.Dial(c)}
-	tool.Expect("PSYNC ? -1", "FULLRESYNC …")
+	// While a replica waits for its snapshot, it gets an empty line each second, which is no RESP.
+	operator.Expect("CONFIG SET repl-diskless-sync-delay 2", "OK")
+	tool, err := net.Dial("tcp", cluster.Address(a))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tool.Close()
+	_ = tool.SetDeadline(time.Now().Add(testkit.Patience))
+	_, _ = tool.Write([]byte("REPLCONF capa eof\r\nPSYNC ? -1\r\n")) // the reply tells
+	lines := bufio.NewScanner(tool)
+	for lines.Scan() && (lines.Text() == "+OK" || lines.Text() == "") {
+	}
+	if !strings.HasPrefix(lines.Text(), "+FULLRESYNC ") {
+		t.Errorf("PSYNC is answered with %q, and the error %v", lines.Text(), lines.Err())
+	}
+	again := client{TB: t, Conn: cluster.Dial(c)}
 	again.Expect("PSYNC ? -1", "ERR The cluster cannot be followed: …")
 }
