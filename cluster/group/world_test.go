@@ -13,10 +13,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hyperkv/cluster/group"
+	"hyperkv/internal/testkit"
 	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/raftlog"
 )
@@ -78,7 +78,7 @@ type process struct {
 }
 
 func simulate(t *testing.T, s setup, test func(w *world)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
 		w := &world{setup: s, t: t}
 		w.heal()
 		for i := range s.voters + s.spares {

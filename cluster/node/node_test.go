@@ -15,7 +15,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hyperkv/cluster/group"
@@ -123,7 +122,7 @@ func (nothing) Cut(func()) func(io.Writer) error { return nil }
 func (nothing) Load(io.Reader) error             { return nil }
 
 func simulate(t *testing.T, count int, test func(t *testing.T, machines []*machine)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
 		w := &world{t: t}
 		var machines []*machine
 		for i := range count {

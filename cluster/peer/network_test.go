@@ -12,10 +12,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"hyperkv/cluster/peer"
+	"hyperkv/internal/testkit"
 )
 
 // pipes is a listener in memory, on which time can pass without waiting.
@@ -76,7 +76,7 @@ func start(t *testing.T, o peer.Options) *peer.Network {
 
 // withNodes runs a test with a node a that can call a node b.
 func withNodes(t *testing.T, test func(t *testing.T, a *peer.Network, ln *pipes)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
 		ln := &pipes{conns: make(chan net.Conn), closed: make(chan struct{})}
 		start(t, peer.Options{ID: "b", Cluster: "shop", Password: "secret", Handle: handle}).Serve(ln)
 		test(t, start(t, peer.Options{ID: "a", Cluster: "shop", Password: "secret", Dial: ln.dial}), ln)
@@ -142,7 +142,7 @@ func TestCalleeMustProveItself(t *testing.T) {
 		note(fmt.Sprintf(greeting, 2)):              "speaks versions 2 to 3",
 		note(fmt.Sprintf(greeting, 1)) + note("{}"): "different passwords",
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Simulate(t, func(t *testing.T) {
 			expect(t, start(t, peer.Options{ID: "a", Cluster: "shop", Dial: func(context.Context, string) (net.Conn, error) {
 				near, far := net.Pipe()
 				go io.Copy(io.Discard, far)
