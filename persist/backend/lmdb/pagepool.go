@@ -6,6 +6,8 @@ import (
 	"cmp"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"hyperkv/internal/malloc"
 	"hyperkv/persist/backend"
 )
@@ -21,6 +23,8 @@ const (
 	burstGap = 3 * time.Second
 	// A batch is large if it may need 1/largeBatchParts of the budget.
 	largeBatchParts = 4
+	// envDescriptors is how many file descriptors LMDB opens: two of the data file, and one of the lock file.
+	envDescriptors = 3
 )
 
 // A pagePool is what a store knows of LMDB's pool. Guarded by files.mu.
@@ -48,7 +52,7 @@ func (s *store) freePool() {
 		defer s.files.mu.Unlock()
 		switch s.verifyContents(); {
 		case s.pool.timer == nil, s.verifyName() != nil: // a timer that is reset while it fires runs twice
-		case s.hasViews() || s.reopen() != nil:
+		case s.hasViews() || !s.hasSpareDescriptors() || s.reopen() != nil:
 			s.pool.timer.Reset(burstGap)
 		default:
 			s.pool.timer.Stop()
@@ -57,4 +61,19 @@ func (s *store) freePool() {
 		}
 		return nil
 	})
+}
+
+// hasSpareDescriptors says whether the process could open a second environment. Closing the first may free no descriptor that can
+// be used again, if the limit was lowered, and a store without an environment cannot be read.
+func (s *store) hasSpareDescriptors() bool {
+	var spares []int
+	for range envDescriptors {
+		if fd, err := unix.FcntlInt(s.folder.Fd(), unix.F_DUPFD_CLOEXEC, 0); err == nil {
+			spares = append(spares, fd)
+		}
+	}
+	for _, fd := range spares {
+		_ = unix.Close(fd)
+	}
+	return len(spares) == envDescriptors
 }

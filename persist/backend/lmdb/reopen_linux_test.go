@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -63,4 +64,25 @@ func TestWritesResumeAfterAFailedCommit(t *testing.T) {
 	view.Close()
 	must(t, s.Apply(puts(3, 1000)))
 	has(s, 3, true)
+}
+
+func TestPoolStaysWhileDescriptorsAreLacking(t *testing.T) {
+	s := open(t, backend.Options{Dir: t.TempDir()})
+	must(t, s.Apply(puts(1, 1000)))
+	s.pool.timer = time.AfterFunc(time.Hour, func() {})
+	first := s.env
+
+	var limit unix.Rlimit
+	must(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
+	must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: 3, Max: limit.Max}))
+	s.freePool()
+	_, found, err := s.Get(backend.Values, backend.Key{Number: 1}, nil)
+	must(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &limit))
+	if !found || err != nil {
+		t.Fatalf("without descriptors, a read has found the record: %v, with the error %v", found, err)
+	}
+
+	if s.freePool(); s.env == nil || s.env == first {
+		t.Error("the environment is not reopened once there are descriptors")
+	}
 }
