@@ -36,6 +36,16 @@ func (r reply) String() string {
 // isRefusal reports whether the server has answered with an error.
 func (r reply) isRefusal() bool { return r.Err() != nil }
 
+// withItemRefusal returns the first error among a reply's elements in place of the reply. BF.INSERT and EXEC refuse item by item.
+func (r reply) withItemRefusal() reply {
+	for _, element := range r.Elems {
+		if err := element.Err(); err != nil {
+			return reply{element, err}
+		}
+	}
+	return r
+}
+
 // saysFull reports whether a write was refused for memory or disk space.
 func (r reply) saysFull() bool {
 	return r.isRefusal() && (strings.Contains(r.Text(), "OOM ") || strings.Contains(r.Text(), "MISCONF "))

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/resp"
 	"hyperkv/shard/object"
 )
 
@@ -137,6 +138,18 @@ func TestExceptionsCiteTheManual(t *testing.T) {
 	for _, e := range exceptions {
 		if !strings.Contains(manualPage(t, e.page), e.sentence) {
 			t.Errorf("%s does not say %q", e.page, e.sentence)
+		}
+	}
+}
+
+func TestRefusedItemIsNotAcknowledged(t *testing.T) {
+	for frame, isRefused := range map[string]bool{"*1\r\n:1\r\n": false, "*0\r\n": false, "*2\r\n:1\r\n-OOM no room\r\n": true} {
+		value, _, err := resp.ReadValue([]byte(frame))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r := (reply{Value: value}).withItemRefusal(); (r.err != nil) != isRefused || r.saysFull() != isRefused {
+			t.Errorf("%q is taken for %v", frame, r)
 		}
 	}
 }

@@ -208,7 +208,8 @@ func (k *worker) write(commands ...command) ([]reply, []write) {
 	replies := k.pipeline(commands...)
 	writes, answered := make([]write, len(replies)), k.world.now()
 	for i, r := range replies {
-		if !errors.Is(r.err, errNotSent) {
+		r = r.withItemRefusal()
+		if replies[i] = r; !errors.Is(r.err, errNotSent) {
 			writes[i] = write{site: k.server.site.number, sent: sent}
 		}
 		if r.err == nil {
