@@ -51,6 +51,9 @@ func (a *Applier) Apply(changes []Change, settled func()) (err error) {
 	x.begin(a.e)
 	a.commands, a.relayed = a.commands[:0], a.relayed[:0]
 	defer a.relay()
+	if len(changes) > plannedMax {
+		defer func() { a.commands, x.keys, x.hashes = nil, nil, nil }()
+	}
 	long := false
 	for _, change := range changes {
 		c, failed := a.resolve(change)
@@ -190,12 +193,38 @@ func (*UnreadableError) Unreadable() {}
 // Repeat does what the leader of a group has done, with a call that has the group's shards, and stops at the first
 // thing that fails. There are no keyspace events of it.
 func (a *Applier) Repeat(call *shard.Call, changes []Change) error {
+	for _, change := range changes[min(plannedMax, len(changes)):] { // so that nothing runs of a batch with an unknown command
+		if _, err := a.resolveRepeated(change); err != nil {
+			return err
+		}
+	}
+	for ; len(changes) > plannedMax; changes = changes[plannedMax:] {
+		if err := a.repeatSome(call, changes[:plannedMax]); err != nil {
+			return err
+		}
+	}
+	return a.repeatSome(call, changes)
+}
+
+// plannedMax is how many changes of a batch a follower plans at a time, and for how many an Applier keeps its memory. The merge of
+// another site's partition is one batch, which may have millions.
+const plannedMax = 1 << 14
+
+func (a *Applier) resolveRepeated(change Change) (*Command, error) {
+	c, err := a.resolve(change)
+	if err != nil || c.Run == nil {
+		return nil, fmt.Errorf("%.64q: %w", change.Args[:min(1, len(change.Args))], cmp.Or(err, ErrNotApplied))
+	}
+	return c, nil
+}
+
+func (a *Applier) repeatSome(call *shard.Call, changes []Change) error {
 	a.commands = a.commands[:0]
 	defer func() { clear(a.commands) }()
 	for _, change := range changes {
-		c, err := a.resolve(change)
-		if err != nil || c.Run == nil {
-			return fmt.Errorf("%.64q: %w", change.Args[:min(1, len(change.Args))], cmp.Or(err, ErrNotApplied))
+		c, err := a.resolveRepeated(change)
+		if err != nil {
+			return err
 		}
 		m := item{command: c, args: change.Args, db: change.Database}
 		if c.simpleKey > 0 {

@@ -46,10 +46,11 @@ func (a *Applier) RepeatInParallel(call *shard.Call, changes []Change) error {
 	return a.Repeat(call, changes[applied:])
 }
 
-// planRepeats makes steps of the changes from first on, and returns the position of the next barrier.
+// planRepeats makes steps of the changes from first on, and returns the position of the next barrier. The change
+// behind plannedMax others counts as one.
 func (a *Applier) planRepeats(changes []Change, first int) (barrier int) {
 	p := &a.parallel
-	for barrier = first; barrier < len(changes); barrier++ {
+	for barrier = first; barrier < min(len(changes), first+plannedMax); barrier++ {
 		before := len(p.steps)
 		if !a.planChange(changes[barrier], int32(barrier)) || p.steps[before].shard == noShard {
 			clear(p.steps[before:])
