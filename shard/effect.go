@@ -33,6 +33,8 @@ type effectBuffer struct {
 	// permanent are the positions in list of the effects that stay if the commands around them are undone: those of
 	// expiry. They ascend, and lie before command, where effects do not move.
 	permanent []int
+	// compacted is how many effects of list CompactUnit has dealt with. kept backs none of them.
+	compacted int
 	// units is how many units are open, one in the other: the outermost collects the effects
 	// of all commands.
 	units int
@@ -65,7 +67,7 @@ func (c *Call) EffectOf(lists ...[][]byte) {
 // shards. Meanwhile the set is undivided, so that a crash cannot leave some shards flushed and others not.
 func (c *Call) SetEffects(sink EffectSink) {
 	invariant.Assert(len(c.shards) == len(c.set.Shards), "the effect sink changes under some turns only")
-	c.set.effects = sink
+	c.set.effects, c.set.readsPacked = sink, false
 	c.set.order.lock()
 	c.set.order.recorded = sink != nil
 	c.set.order.mu.Unlock()
@@ -179,7 +181,7 @@ func emptied[T any](items []T) []T {
 
 // reset forgets the effects that were handed over.
 func (b *effectBuffer) reset() {
-	b.list, b.command, b.args, b.permanent = emptied(b.list), 0, emptied(b.args), b.permanent[:0]
+	b.list, b.command, b.compacted, b.args, b.permanent = emptied(b.list), 0, 0, emptied(b.args), b.permanent[:0]
 	if len(b.kept.args) > 0 {
 		clear(b.kept.args)
 		b.kept.reuse()

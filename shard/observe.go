@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"math"
 	"math/bits"
 
 	"hyperkv/internal/invariant"
@@ -21,6 +22,7 @@ import (
 // After is called in the order in which the changes began. Both are called under the
 // shard's turn, must not block, and must not change a key. After is also called for what was
 // undone: a key has then what it had, and a change of a whole database is not Visible.
+// A very long unit tells in parts, all under one turn: see CompactUnit.
 type Observer interface {
 	Before(*Change)
 	After(*Change)
@@ -360,10 +362,15 @@ func (s *Shard) settleUnit() {
 }
 
 func (s *Shard) tellAfter() {
-	for i := 0; i < len(s.unit.changes); i++ {
+	s.tellAfterFirst(math.MaxInt)
+	s.unit.clear()
+}
+
+// tellAfterFirst calls After for up to so many of the unit's changes.
+func (s *Shard) tellAfterFirst(count int) {
+	for i := 0; i < min(count, len(s.unit.changes)); i++ {
 		c := &s.unit.changes[i]
 		c.Visible, c.Awaited = c.visible != 0, c.awaited != 0
 		s.eachObserver(func(o Observer) { o.After(c) })
 	}
-	s.unit.clear()
 }

@@ -135,8 +135,10 @@ type Set struct {
 	hooks  Hooks
 	// effects is nil when nobody listens. It is read under some turn and written under all.
 	effects EffectSink
-	_       cpu.CacheLinePad
-	order   sequencer
+	// readsPacked says that effects was set by SetPackedEffects.
+	readsPacked bool
+	_           cpu.CacheLinePad
+	order       sequencer
 	// arrivals numbers those who wait, in the order in which they began to.
 	arrivals atomic.Uint64
 	// roughBytes is the sum of the shards' footprint.rough.

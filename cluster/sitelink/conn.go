@@ -14,9 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/klauspost/compress/s2"
-
 	"hyperkv/internal/longcopy"
+	"hyperkv/internal/s2block"
 )
 
 // A Conn is a connection to another site. One goroutine may Receive, and any may Send and Close.
@@ -127,8 +126,8 @@ func (c *Conn) write(b *Buffers, kind byte, frame []byte) (sent int, err error) 
 	const headerMax = 1 + binary.MaxVarintLen64
 	out := append(b.out[:0], make([]byte, headerMax)...)
 	if kind == kindCompressed {
-		out = slices.Grow(out, s2.MaxEncodedLen(len(frame)))
-		out = out[:headerMax+len(s2.Encode(out[headerMax:cap(out)], frame))]
+		out = slices.Grow(out, s2block.MaxEncodedLen(len(frame)))
+		out = out[:headerMax+len(s2block.Encode(out[headerMax:cap(out)], frame))]
 	} else {
 		out = append(out, frame...)
 	}
@@ -235,12 +234,12 @@ func (b *Buffers) read(in io.Reader, length uint64) error {
 }
 
 func (b *Buffers) expand(compressed []byte) ([]byte, error) {
-	length, err := s2.DecodedLen(compressed)
+	length, err := s2block.DecodedLen(compressed)
 	if err != nil || length > compressMax {
-		return nil, s2.ErrCorrupt
+		return nil, s2block.ErrCorrupt
 	}
 	b.plain = longcopy.Grow(b.plain, length)
-	plain, err := s2.Decode(b.plain[:length], compressed)
+	plain, err := s2block.Decode(b.plain[:length], compressed)
 	if len(compressed) > bufferKept { // the merge that follows needs the memory
 		longcopy.Discard(b.received)
 	}

@@ -552,8 +552,15 @@ func (d *Data) Sync() bool {
 
 // Feed lets sink see what shards do from now on, beside the log; nil ends it. The call has all
 // shards.
-func (d *Data) Feed(c *shard.Call, sink shard.EffectSink) {
-	d.sinks.feed = sink
+func (d *Data) Feed(c *shard.Call, sink shard.EffectSink) { d.feed(c, sink, math.MaxInt) }
+
+// FeedWithoutLedger is Feed for a sink that knows nothing of a site's ledger, as replicas do. The sink gets no empty unit.
+func (d *Data) FeedWithoutLedger(c *shard.Call, sink shard.EffectSink) {
+	d.feed(c, sink, shard.LedgerFirst)
+}
+
+func (d *Data) feed(c *shard.Call, sink shard.EffectSink, databasesMax int) {
+	d.sinks.feed = unpacking(sink, databasesMax)
 	d.sinks.listen(c)
 }
 

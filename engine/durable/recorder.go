@@ -22,7 +22,7 @@ func newRecorder(e *engine.Engine, j *journal.Journal) *recorder {
 	return &recorder{engine: e, journal: j, splitters: make([]*splitter, len(e.Shards.Shards))}
 }
 
-// record is a shard.EffectSink.
+// record is a shard.EffectSink. Only a unit of one shard has packed effects.
 func (r *recorder) record(held []*shard.Shard, effects []shard.Effect) {
 	if len(held) == 1 {
 		r.journal.RecordUnit([]int{held[0].Index}, effect.As[journal.Effect](effects))

@@ -3,11 +3,12 @@ package durable
 import (
 	"sync/atomic"
 
+	"hyperkv/internal/effect"
 	"hyperkv/shard"
 )
 
 // effectSinks are those who receive what shards do: the journal and the feed of
-// replication, each while there is one. Guarded by the turns of all shards.
+// replication, each while there is one. Both read packed effects. Guarded by the turns of all shards.
 type effectSinks struct {
 	journal, feed shard.EffectSink
 	// unchanged, if set, is cleared by the next effect.
@@ -20,7 +21,19 @@ func (s *effectSinks) listen(c *shard.Call) {
 	if unchanged := s.unchanged; unchanged != nil {
 		sink = both(sink, func([]*shard.Shard, []shard.Effect) { unchanged.Store(false) })
 	}
-	c.SetEffects(sink)
+	c.SetPackedEffects(sink)
+}
+
+// unpacking returns a sink that passes plain effects on, of the databases below databasesMax. sink may be nil.
+func unpacking(sink shard.EffectSink, databasesMax int) shard.EffectSink {
+	if sink == nil {
+		return nil
+	}
+	return func(shards []*shard.Shard, effects []shard.Effect) {
+		if effects = effect.Unpack(effects, databasesMax); len(effects) > 0 {
+			sink(shards, effects)
+		}
+	}
 }
 
 // both joins two sinks, either of which may be nil.

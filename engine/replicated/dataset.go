@@ -142,7 +142,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.proxy = proxy.New(proxy.Options{Router: e.Shards.Router, Leader: d.target, TLS: d.o.ClientTLS, Source: d.o.Params.SourceAddress,
 		Patience: undecidedTimeouts * d.node.Timeout(), PatienceNow: func() time.Duration { return undecidedTimeouts * d.node.Timeout() },
 		Unreached: d.node.SuspectClientPorts})
-	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetEffects(d.record) })
+	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetPackedEffects(d.record) })
 	d.sharing.start(d)
 	d.scripts.start(d)
 	d.courier.start(d)

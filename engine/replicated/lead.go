@@ -121,14 +121,16 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	if r.lead.receipt != nil {
 		batch.Tail, origin, r.lead.receipt = append(batch.Tail, r.lead.receipt...), originIntake, nil
 	}
-	for i := range effects {
-		if name := effects[i].Args[0]; !resp.WordIs(name, "FUNCTION") && !indexes.IsCommand(name) {
-			batch.Append(effects[i].Database, effects[i].Args)
+	effect.EachRun(effects, func(run []shard.Effect) {
+		for i := range run {
+			if name := run[i].Args[0]; !resp.WordIs(name, "FUNCTION") && !indexes.IsCommand(name) {
+				batch.Append(run[i].Database, run[i].Args)
+			}
+			if r.departure != nil && run[i].Database >= shard.LedgerFirst {
+				r.departure.ledgerChanged(&run[i])
+			}
 		}
-		if r.departure != nil && effects[i].Database >= shard.LedgerFirst {
-			r.departure.ledgerChanged(&effects[i])
-		}
-	}
+	})
 	if len(batch.Tail) == 0 && batch.Parts == nil {
 		return
 	}

@@ -21,19 +21,31 @@ func Append(dst []byte, database int, args ...[]byte) []byte {
 
 // AppendUnit appends effects as a unit.
 func AppendUnit[E Record](dst []byte, effects []E) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(effects)))
+	return appendEffects(binary.AppendUvarint(dst, uint64(count(effects))), effects)
+}
+
+func appendEffects[E Record](dst []byte, effects []E) []byte {
 	for i := range effects {
-		e := Effect(effects[i])
-		dst = Append(dst, e.Database, e.Args...)
+		if e := Effect(effects[i]); e.isPacked() {
+			dst = e.appendBatch(dst)
+		} else {
+			dst = Append(dst, e.Database, e.Args...)
+		}
 	}
 	return dst
 }
 
 // UnitBytes is how many bytes AppendUnit appends.
-func UnitBytes[E Record](effects []E) int {
-	size := VarintBytes(len(effects))
+func UnitBytes[E Record](effects []E) int { return VarintBytes(count(effects)) + batchBytes(effects) }
+
+// batchBytes is how many bytes appendEffects appends.
+func batchBytes[E Record](effects []E) (size int) {
 	for i := range effects {
 		e := Effect(effects[i])
+		if e.isPacked() {
+			size += e.ArgBytes()
+			continue
+		}
 		size += VarintBytes(e.Database) + VarintBytes(len(e.Args))
 		for _, arg := range e.Args {
 			size += VarintBytes(len(arg)) + len(arg)
@@ -50,13 +62,13 @@ func VarintBytes(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
 // proportional to the input. The zero value is ready. It belongs to one goroutine.
 type Decoder struct {
 	effects []Effect
-	args    [][]byte // backs the Args of all effects
+	args    [][]byte // backs the Args of the last effects
 }
 
 const (
 	// unitDatabaseMax is the highest database that a unit may name. In a batch, whoever applies an effect checks it.
 	unitDatabaseMax = 1 << 20
-	// argsKeptMax is for how many arguments a Decoder keeps its memory after Reset.
+	// argsKeptMax is for how many arguments and effects a Decoder keeps its memory after Reset.
 	argsKeptMax = 1 << 14
 )
 
@@ -88,7 +100,7 @@ func (d *Decoder) Batch(p []byte) (_ []Effect, ok bool) {
 func (d *Decoder) Reset() {
 	clear(d.effects)
 	clear(d.args)
-	if d.effects, d.args = d.effects[:0], d.args[:0]; cap(d.args) > argsKeptMax {
+	if d.effects, d.args = d.effects[:0], d.args[:0]; max(cap(d.args), cap(d.effects)) > argsKeptMax {
 		*d = Decoder{}
 	}
 }
@@ -102,6 +114,9 @@ func (d *Decoder) readEffect(p []byte, databaseMax uint64) (rest []byte, ok bool
 	count, p, ok := readNumber(p, uint64(len(p))) // no argument takes less than a byte
 	if !ok {
 		return nil, false
+	}
+	if len(d.args)+count > cap(d.args) { // no copy, since the effects so far keep the old array in memory
+		d.args = make([][]byte, 0, max(count, min(2*cap(d.args), argsKeptMax)))
 	}
 	first := len(d.args)
 	for range count {

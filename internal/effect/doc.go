@@ -12,5 +12,5 @@
 // Each importable package on this path defines an effect type of its own, because the Go API promises different types.
 // All have the same fields (Record), and As passes a slice from one package to the next without a copy.
 //
-// Start with Effect in effect.go; codec.go has the encoding.
+// Start with Effect in effect.go; codec.go has the encoding, and packed.go the form of a long unit in memory.
 package effect

@@ -18,10 +18,7 @@ const unitBytesMax = 1 << 30
 func (j *Journal) RecordUnit(shards []int, effects []Effect) {
 	from := 0
 	for size, i := 0, 0; i < len(effects) && len(effects) > 1; i++ {
-		for _, arg := range effects[i].Args {
-			size += len(arg)
-		}
-		if size > unitBytesMax && i > from {
+		if size += effect.Effect(effects[i]).ArgBytes(); size > unitBytesMax && i > from {
 			j.record(shards, effects[from:i])
 			from, size = i, 0
 		}

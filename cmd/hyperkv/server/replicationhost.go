@@ -44,17 +44,11 @@ func (h replicationHost) Record(on bool) {
 	if on {
 		feed = h.r.recordEffects
 	}
-	h.r.data.Feed(h.r.call, feed)
+	h.r.data.FeedWithoutLedger(h.r.call, feed)
 }
 
 // recordEffects implements shard.EffectSink.
 func (r *replicator) recordEffects(shards []*shard.Shard, effects []shard.Effect) {
-	if r.engine.Shards.KeepsLedger() { // which replicas know nothing of
-		effects = slices.DeleteFunc(slices.Clone(effects), func(e shard.Effect) bool { return e.Database >= shard.LedgerFirst })
-		if len(effects) == 0 {
-			return
-		}
-	}
 	var few [16]int
 	numbers := few[:0]
 	for _, s := range shards {
