@@ -55,7 +55,8 @@ type deskPeer struct {
 func (s *Site) Begin(sh *shard.Shard, partitions merging.PartitionSet, commit func(context.Context) error) (*Desk, error) {
 	d := &Desk{site: s, shard: sh, partitions: partitions, commit: commit, peers: map[int]*deskPeer{}}
 	var err error
-	if d.book, err = merging.Open(s.engine, sh, merging.Options{Site: s.links.Site, Has: d.partitions.Has, Random: rand.Uint64(), Log: s.log}); err != nil {
+	options := merging.Options{Site: s.links.Site, Has: d.partitions.Has, Random: rand.Uint64(), Log: s.log, Baselines: &s.baselines}
+	if d.book, err = merging.Open(s.engine, sh, options); err != nil {
 		return nil, fmt.Errorf("open the ledger of shard %d: %w", sh.Index, err)
 	}
 	d.book.SetPeers(s.peers.configured())

@@ -2,6 +2,7 @@ package merging
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"hyperkv/engine/internal/json/document"
 	"hyperkv/internal/json/packed"
@@ -23,6 +24,8 @@ import (
 type baselines struct {
 	byKey        map[uint64]baseline
 	fingerprints []uint64
+	// created are the keys that did not exist, whose baselines are empty.
+	created map[uint64]struct{}
 	// bytes is what they count against the Book's bound.
 	bytes int
 }
@@ -41,7 +44,7 @@ const (
 	baselineMembersMax = 64 << 10
 	// A key counts as baselineKeyBytes. A read from disk counts as baselineReadBytes more, which bounds the reads of a FLUSHALL.
 	baselineKeyBytes, baselineReadBytes = 64, 4 << 10
-	fingerprintBytes                    = 8
+	fingerprintBytes, createdKeyBytes   = 8, 32
 )
 
 func fingerprint(name []byte, v ledger.Value) uint64 {
@@ -75,7 +78,18 @@ func pathSum(name []byte) (sum uint64) {
 func (k *key) baselineID() uint64 { return mix(k.reader.FirstHash, uint64(k.database)) }
 
 // baseline returns that of the key, which is not known if none was taken.
-func (k *key) baseline() baseline { return k.partition.baselines.byKey[k.baselineID()] }
+func (k *key) baseline() baseline {
+	base, _ := k.partition.baselines.find(k.baselineID())
+	return base
+}
+
+func (all *baselines) find(id uint64) (base baseline, taken bool) {
+	if _, isCreated := all.created[id]; isCreated {
+		return baseline{isKnown: true}, true
+	}
+	base, taken = all.byKey[id]
+	return base, taken
+}
 
 func (all *baselines) has(of baseline, fingerprint uint64) bool {
 	_, found := slices.BinarySearch(all.fingerprints[of.from:of.to], fingerprint)
@@ -85,13 +99,15 @@ func (all *baselines) has(of baseline, fingerprint uint64) bool {
 // takeBaseline is called before a change of the key, which has the entry so far.
 func (k *key) takeBaseline(deed shard.Deed, e keyspace.Entry) {
 	all := &k.partition.baselines
-	if _, taken := all.byKey[k.baselineID()]; taken {
+	if _, taken := all.find(k.baselineID()); taken {
+		return
+	}
+	if !e.Exists() {
+		k.noteCreated()
 		return
 	}
 	base, bytes := baseline{from: int32(len(all.fingerprints)), deadline: deadlineOf(e)}, baselineKeyBytes
 	switch {
-	case !e.Exists():
-		base.isKnown = true
 	case e.IsStub() && deed == shard.Removes && !k.isCache:
 		base.isKnown, bytes = k.fingerprintStub(e), bytes+baselineReadBytes
 	case e.IsStub():
@@ -107,7 +123,23 @@ func (k *key) takeBaseline(deed shard.Deed, e keyspace.Entry) {
 	}
 	all.byKey[k.baselineID()] = base
 	bytes += int(base.to-base.from) * fingerprintBytes
-	all.bytes, k.baselineBytes = all.bytes+bytes, k.baselineBytes+bytes
+	all.bytes += bytes
+	k.countBaselines(bytes)
+}
+
+// noteCreated takes the baseline of a key that does not exist. Such keys get half of the Book's share, or a stream of new keys would
+// leave nothing for the removal of an old one. A key beyond that gets its baseline at its second change, with the site's own values.
+func (k *key) noteCreated() {
+	if (k.createdKeys+1)*createdKeyBytes > k.baselineBounds.ownBytes/2 {
+		return
+	}
+	all := &k.partition.baselines
+	if all.created == nil {
+		all.created = map[uint64]struct{}{}
+	}
+	all.created[k.baselineID()] = struct{}{}
+	all.bytes, k.createdKeys = all.bytes+createdKeyBytes, k.createdKeys+1
+	k.countBaselines(createdKeyBytes)
 }
 
 // fingerprintMembers adds the fingerprints of the key's collection, unless that is too large.
@@ -140,14 +172,34 @@ func (k *key) fingerprintStub(e keyspace.Entry) (ok bool) {
 	return k.showPreview(&p, &bench, func() { ok = k.fingerprintMembers(p.Type) }) == nil && ok
 }
 
-// baselineBound is how many bytes the Book's baselines may take: those of all shards take about one site_backlog.
-func (b *Book) baselineBound() int {
-	return min(b.backlogBytesFor(b.owned), max(shareOf(int64(b.backlogBytes), b.owned), linkBacklogBytesMin))
+// A BaselineBudget counts the memory of the baselines of a server's Books, so that a shard with most of the writes can use what the
+// others leave. The zero value is ready. Safe for concurrent use.
+type BaselineBudget struct{ usedBytes atomic.Int64 }
+
+// baselineBounds say up to when a Book takes baselines: while its own are within its share of site_backlog, or those of all Books
+// within the whole. So no shard can take another's share, and all together take less than twice site_backlog.
+type baselineBounds struct{ ownBytes, allBytes int }
+
+// boundBaselines follows the settings.
+func (b *Book) boundBaselines() {
+	own := min(b.backlogBytesFor(b.owned), max(shareOf(int64(b.backlogBytes), b.owned), linkBacklogBytesMin))
+	b.baselineBounds = baselineBounds{ownBytes: own, allBytes: b.backlogBytesFor(everyPartition)}
+}
+
+func (b *Book) countBaselines(bytes int) {
+	if b.baselineBytes += bytes; b.baselineBudget != nil {
+		b.baselineBudget.usedBytes.Add(int64(bytes))
+	}
+}
+
+func (b *Book) hasRoomForBaseline() bool {
+	return b.baselineBytes < b.baselineBounds.ownBytes ||
+		b.baselineBudget != nil && b.baselineBudget.usedBytes.Load() < int64(b.baselineBounds.allBytes)
 }
 
 // wantsBaselines reports whether keys of a partition get baselines now.
 func (b *Book) wantsBaselines(partition int) bool {
-	return b.isolated.Has(partition) && len(b.levels.peers) > 0 && b.baselineBytes < b.baselineBytesMax
+	return b.isolated.Has(partition) && len(b.levels.peers) > 0 && b.hasRoomForBaseline()
 }
 
 // isolateUnlinked isolates the partitions that no peer reports on.
@@ -170,7 +222,8 @@ func (o *Outlet) endIsolation() {
 	for number := range b.isolated.And(b.caughtUp).And(o.partitions).All {
 		if p := b.partitions[number]; p.awaited == nil && p.seen.Covers(o.peers[number].floor) {
 			b.isolated.Remove(number)
-			b.baselineBytes -= p.baselines.bytes
+			b.countBaselines(-p.baselines.bytes)
+			b.createdKeys -= len(p.baselines.created)
 			p.baselines = baselines{}
 		}
 	}

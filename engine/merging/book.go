@@ -26,8 +26,11 @@ type Book struct {
 	partitions [slot.Partitions]*partition
 	mine       []*partition
 	// owned are the numbers of mine. Those that are isolated have baselines, of so many bytes together.
-	owned, isolated                 PartitionSet
-	baselineBytes, baselineBytesMax int
+	owned, isolated PartitionSet
+	baselineBytes   int
+	createdKeys     int // of those baselines
+	baselineBounds  baselineBounds
+	baselineBudget  *BaselineBudget
 	// caughtUp have had all that some peer had, at some moment since their links began.
 	caughtUp PartitionSet
 
@@ -123,6 +126,8 @@ type Options struct {
 	// Random is a number that no Book of the site has had before, as far as chance allows.
 	Random uint64
 	Log    *slog.Logger
+	// Baselines is the same for all Books of a server. If it is nil, the Book has its share of the memory and no more.
+	Baselines *BaselineBudget
 }
 
 // renewScratch drops the memory that is reused from key to key, and with it all that was borrowed. No unit is open.
@@ -166,7 +171,8 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 		b.loadLevels(p)
 		b.owned.Add(number)
 	}
-	b.isolated, b.baselineBytesMax = b.owned, b.baselineBound()
+	b.isolated, b.baselineBudget = b.owned, o.Baselines
+	b.boundBaselines()
 	recalled, err := b.recall()
 	if err != nil {
 		return nil, err
@@ -185,7 +191,10 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 }
 
 // End lets the shard go on without it. Its outlets and inlets are not to be used any more.
-func (b *Book) End() { b.shard.SetScribe(nil) }
+func (b *Book) End() {
+	b.shard.SetScribe(nil)
+	b.countBaselines(-b.baselineBytes)
+}
 
 // Site implements shard.Scribe.
 func (b *Book) Site() int { return int(b.site) }

@@ -236,6 +236,7 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 		} else {
 			k.mergeChange(&in.key, &x)
 		}
+		in.book.runner.CompactUnit()
 	}
 	in.finish(p)
 	return nil
@@ -327,8 +328,10 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 		if healing || b.site < in.site || in.isOvertaken(p) {
 			return ErrStale
 		}
-		for _, n := range mine {
+		for _, ref := range mine.refs {
+			n := mine.name(ref)
 			b.open(n.database, n.key, p).rewrite()
+			b.runner.CompactUnit()
 		}
 	}
 	x := meeting{Meeting: in.meet(p), whole: true, healing: healing, level: in.level}
@@ -336,13 +339,22 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	var lacking keyMessage
 	for more := true; more; {
 		more = in.next(r)
-		for ; len(mine) > 0 && (!more || compareKeys(mine[0], in.key.named) <= 0); mine = mine[1:] {
-			if !more || compareKeys(mine[0], in.key.named) < 0 {
-				b.open(mine[0].database, mine[0].key, p).mergeWhole(&lacking, x)
+		for ; len(mine.refs) > 0; mine.refs = mine.refs[1:] {
+			n, order := mine.name(mine.refs[0]), -1
+			if more {
+				order = compareKeys(n, in.key.named)
+			}
+			if order > 0 {
+				break
+			}
+			if order < 0 {
+				b.open(n.database, n.key, p).mergeWhole(&lacking, x)
+				b.runner.CompactUnit()
 			}
 		}
 		if more {
 			b.open(in.key.database, in.key.key, p).mergeWhole(&in.key, x)
+			b.runner.CompactUnit()
 		}
 	}
 	b.counts.Transfers++

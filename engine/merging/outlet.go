@@ -51,6 +51,8 @@ type Outlet struct {
 	// mayHoldOverdue is that of the Book, as of the beginning of this Gather.
 	mayHoldOverdue bool
 
+	// refs and names are the memory of appendKeys.
+	refs  []nameRef
 	names []named
 }
 
@@ -377,24 +379,24 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 		seen, fresh, to.merges = to.seen, to.merges == p.merges, p.merges
 	}
 	o.book.key.to = recipient{seen: seen, whole: to == nil, level: o.level}
-	names := o.changed.take(o.names[:0], p.number, seen)
-	if o.names = names; cap(names) > batchMembers {
-		o.names = nil
+	taken := o.changed.take(o.refs, p.number, seen)
+	if o.refs = taken.refs; cap(o.refs) > batchMembers {
+		o.refs = nil
 	}
-	for len(names) > 0 {
-		n := 1
-		for n < len(names) && compareKeys(names[0], names[n]) == 0 {
-			n++
-		}
+	names := o.names
+	for len(taken.refs) > 0 {
+		names = taken.nextKey(names[:0])
 		switch first := &names[0]; {
 		case to == nil:
 			dst = o.book.open(first.database, first.key, p).appendWhole(dst)
-		case fresh && !slices.ContainsFunc(names[:n], func(n named) bool { return len(n.sent) == 0 || o.book.key.to.cannotRead(n.member) }):
-			dst = appendSent(dst, names[:n])
+		case fresh && !slices.ContainsFunc(names, func(n named) bool { return len(n.sent) == 0 || o.book.key.to.cannotRead(n.member) }):
+			dst = appendSent(dst, names)
 		default:
-			dst = o.book.open(first.database, first.key, p).appendNews(dst, names[:n], seen)
+			dst = o.book.open(first.database, first.key, p).appendNews(dst, names, seen)
 		}
-		names = names[n:]
+	}
+	if o.names = names; cap(names) > batchMembers || len(taken.bytes) > frameBytesMax { // they would keep a long roll in memory
+		o.names = nil
 	}
 	return append(dst, endOfKeys)
 }

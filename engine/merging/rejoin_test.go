@@ -155,20 +155,75 @@ func TestRestoredSiteWithoutBaselinesRemovesOnlyWhatItNames(t *testing.T) {
 func TestBaselinesAreBoundedAndEndWithTheIsolation(t *testing.T) {
 	w := newWorld(t, 1, 2, "k")
 	s := w.sites[0]
+	w.backlog = 2 * linkBacklogBytesMin
+	s.tick()
 	write := func() (bytes int) {
 		for i := range 3000 {
 			s.ask("SET", "{k}"+tokenName(i), "v")
+			s.ask("SET", "{k}"+tokenName(i), "w")
 		}
 		s.each(func(b *Book) { bytes += b.baselineBytes })
 		return bytes
 	}
-	if bytes := write(); bytes != linkBacklogBytesMin {
+	if bytes := write(); bytes < w.backlog || bytes >= w.backlog+baselineKeyBytes+fingerprintBytes {
 		t.Errorf("an isolated site has %d bytes of baselines", bytes)
 	}
-	if w.tells("sync"); write() != 0 {
+	if w.tells("sync"); write() != 0 || s.baselines.usedBytes.Load() != 0 {
 		t.Error("a linked site has baselines")
 	}
+	s.each(func(b *Book) {
+		if b.createdKeys != 0 {
+			t.Errorf("a linked site counts %d created keys", b.createdKeys)
+		}
+	})
 	w.finish()
+}
+
+func TestShardWithAllWritesHasTheBaselinesOfAll(t *testing.T) {
+	w := newWorld(t, 1, 3, "k")
+	absences["restored"].play(w, "1 SADD k a b", "1 SADD k c")
+	for i := range 3 * linkBacklogBytesMin / baselineKeyBytes {
+		w.sites[2].ask("SET", "{k}"+tokenName(i), "v")
+		w.sites[2].ask("SET", "{k}"+tokenName(i), "w")
+	}
+	w.tells("3 DEL k; k = {c}")
+	w.finish()
+}
+
+func TestNewKeysLeaveBaselinesForOldKeys(t *testing.T) {
+	w := newWorld(t, 1, 3, "k", "{k}l")
+	absences["restored"].play(w, "1 SADD k a b", "1 SADD k c; 1 SADD {k}l c")
+	w.backlog = linkBacklogBytesMin
+	w.sites[2].tick()
+	for i := range 2 * w.backlog / createdKeyBytes {
+		w.sites[2].ask("SET", "{k}"+tokenName(i), "v")
+	}
+	w.tells("3 DEL k; 3 SADD {k}l g; 3 DEL {k}l; k = {c}; {k}l = {c}")
+	w.finish()
+}
+
+func TestShardKeepsItsShareOfBaselines(t *testing.T) {
+	w := newWorld(t, 1, 3, "k")
+	absences["restored"].play(w, "1 SADD k a b", "1 SADD k c")
+	s, others := w.sites[2], int64(1<<30)
+	s.baselines.usedBytes.Add(others)
+	w.tells("3 DEL k")
+	if used := s.baselines.usedBytes.Load(); used <= others {
+		t.Errorf("the budget has counted %d bytes", used-others)
+	}
+	w.tells("k = {c}")
+	w.finish()
+}
+
+func TestEndedBookGivesBackItsBaselines(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	defer w.close()
+	w.tells("1 SET k v")
+	s := w.sites[0]
+	before := s.baselines.usedBytes.Load()
+	if s.each((*Book).End); before == 0 || s.baselines.usedBytes.Load() != 0 {
+		t.Errorf("%d bytes of baselines have become %d", before, s.baselines.usedBytes.Load())
+	}
 }
 
 func TestConvertedServerKeepsElementsThatItHasNotSeen(t *testing.T) {

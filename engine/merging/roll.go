@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
-	"slices"
 
 	"hyperkv/internal/slot"
 	"hyperkv/shard"
@@ -47,12 +46,13 @@ type named struct {
 	key, member []byte
 	// sent is the head or the place as it was to be sent when it got the dot, if that was at hand.
 	sent []byte
-	// index is its place among the names that take has read.
-	index int
 }
 
 // rollBytesKept is how much memory the names of a partition keep when there are none.
 const rollBytesKept = 1 << 10
+
+// dotBytes is what ledger.AppendDot appends.
+const dotBytes = 8
 
 func (n *named) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(ledger.AppendDot(dst, n.dot), uint64(n.database))
@@ -102,28 +102,6 @@ func (r *roll) prune(partition int, seen ledger.Vector) {
 		}
 	}
 	r.set(partition, kept)
-}
-
-// take removes those of a partition, and appends them in their order, each once with its last dot. They are borrowed until the next
-// is added. Those whose dots are in skipped are left out, if that is not nil.
-func (r *roll) take(dst []named, partition int, skipped ledger.Vector) []named {
-	for in := (ledger.Reader{Bytes: r.names(partition)}); in.More(); {
-		if n := readNamed(&in); skipped == nil || !skipped.Has(n.dot) {
-			n.index = len(dst)
-			dst = append(dst, n)
-		}
-	}
-	r.set(partition, r.names(partition)[:0])
-	if len(dst) > 1 {
-		slices.SortFunc(dst, func(a, b named) int {
-			if order := compareNamed(a, b); order != 0 {
-				return order
-			}
-			return cmp.Or(cmp.Compare(b.dot.Number(), a.dot.Number()), b.index-a.index) // of two with one dot the later counts
-		})
-		dst = slices.CompactFunc(dst, func(a, b named) bool { return compareNamed(a, b) == 0 })
-	}
-	return dst
 }
 
 func compareNamed(a, b named) int {

@@ -20,7 +20,7 @@ func (b *Book) Tick(backlogBytes int) {
 	b.trimScratch()
 	b.followPolicy()
 	b.backlogBytes = backlogBytes
-	b.baselineBytesMax = b.baselineBound()
+	b.boundBaselines()
 	for _, o := range b.outlets {
 		o.tick()
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -29,6 +30,7 @@ import (
 	"hyperkv/engine/zsets"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -91,6 +93,8 @@ type site struct {
 	books   []*Book
 	dropped map[*site]bool // whom it has left behind
 	lives   uint64
+	// baselines is the budget of the books.
+	baselines *BaselineBudget
 	// firstRelease makes the site merge as the first release did, from its next start on.
 	firstRelease bool
 	// isOlder makes the site's links those of a release with the world's olderLevel.
@@ -98,6 +102,8 @@ type site struct {
 
 	mu      sync.Mutex
 	records [][]shard.Effect
+	// listedMax is the longest list of effects that a unit has held in memory.
+	listedMax int
 }
 
 // A link has the frames that are on their way.
@@ -186,16 +192,16 @@ func (s *site) start(before func()) {
 			}
 		}
 	}
-	set.NewExclusive().Run(false, func(c *shard.Call) { c.SetEffects(s.record) })
+	set.NewExclusive().Run(false, func(c *shard.Call) { c.SetPackedEffects(s.record) })
 	set.SetUndivided(true) // since there is one log for all
 	if s.client, _ = s.engine.NewClient(); before != nil {
 		before()
 	}
-	s.books = nil
+	s.books, s.baselines = nil, new(BaselineBudget)
 	for _, sh := range set.Shards {
 		sh.Do(func() {
 			var b *Book
-			b, err = Open(s.engine, sh, Options{Site: s.number, Random: s.newLife(), Log: slog.New(slog.NewTextHandler(&s.log, nil)),
+			b, err = Open(s.engine, sh, Options{Site: s.number, Random: s.newLife(), Baselines: s.baselines, Log: slog.New(slog.NewTextHandler(&s.log, nil)),
 				Has: func(p int) bool { return s.used.Has(p) && p*len(set.Shards)/slot.Partitions == sh.Index }})
 			s.books = append(s.books, b)
 		})
@@ -216,7 +222,8 @@ func (s *site) newLife() uint64 {
 func (s *site) record(_ []*shard.Shard, effects []shard.Effect) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	effects = slices.Clone(effects)
+	s.listedMax = max(s.listedMax, len(effects))
+	effects = slices.Clone(effect.Unpack(effects, math.MaxInt))
 	for i := range effects {
 		effects[i].Args = slices.Clone(effects[i].Args)
 		for j, arg := range effects[i].Args {

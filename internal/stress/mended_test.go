@@ -37,6 +37,14 @@ var mendedStories = []string{
 	"seed=769265 setup=two-sites shards=1 limits=tenant apps=products,carts tags=hot fill=100% events=old-volume@0:8-11 then=export",
 	// The pages of LMDB's largest transaction, which stay in its pool.
 	"seed=525241 setup=cluster-site backend=lmdb disk=tight apps=presence value=10KB collections=few tags=hot fill=400% events=reshard@0:4-5,drain@0:0-7,kill@0:0-4,transfer@0:7-10 then=restart",
+	// The effects and changes of a merge of many small keys, and the names of those keys at the sender.
+	"seed=381530 setup=three-sites policy=allkeys-random persistence=always shards=8 limits=tenant apps=articles value=10B tags=hot fill=100% events=old-volume@3:4-8,firewall@3:4-10",
+	// The plan of such a merge, which stays in memory at followers.
+	"seed=381530 setup=cluster-site shards=8 apps=articles value=10B tags=hot fill=100% events=cut@3:2-8",
+	// New keys of one shard that leave no memory for the baselines of a restored site.
+	"seed=381530 setup=two-sites shards=8 apps=articles value=10B tags=hot fill=100% events=old-volume@3:4-8",
+	// A refusal inside the array of BF.INSERT, which is no acknowledgement.
+	"seed=659909 setup=cross-slot shards=64 apps=sessions,deduplication value=100KB collections=few fill=400% events=firewall@2:1-1,stop@2:5-7 then=export,restart",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {
