@@ -39,6 +39,8 @@ func TestNodesPageLargeValues(t *testing.T) {
 			t.Helper()
 			both(keyedCommands(fmt.Sprintf(`HINCRBY h A 1;HGET h B;SADD s new%d;ZINCRBY z 7 C;ZPOPMIN z;ZRANGE z 500 510;LPOP l 100;RPUSH l v;LINDEX l 3000;`+
 				`XADD q %d-1 f v;XREADGROUP GROUP g c COUNT 100 STREAMS q >`, round, elements+round))...)
+			// A digest does not show XREADGROUP, which a follower applies only with the next write or heartbeat.
+			both("SET round " + strconv.Itoa(round))
 		}
 		// pageAll leaves each value paged on each node, and changed.
 		pageAll := func(round int) {
