@@ -79,6 +79,24 @@ func (s *state) sample(c *shard.Call, w *walk) []byte {
 	return effect.Append(nil, database, args...)
 }
 
+// fetchSampled reads the values of samples from the storage backend, so that compare does not read them under the turns.
+func (s *state) fetchSampled(samples []engine.Change) *shard.Lease {
+	set := s.engine.Shards
+	if set.Backend() == nil {
+		return nil
+	}
+	set.AwaitRoom()
+	var needs shard.Needs
+	for _, sample := range samples {
+		if len(sample.Args) > 0 && sample.Database < s.engine.Config().Databases {
+			for _, key := range sample.Args[1:] {
+				needs.Add(set, sample.Database, key)
+			}
+		}
+	}
+	return set.Lease(needs)
+}
+
 // compare holds the samples of a leader against this replica.
 func (s *state) compare(index uint64, samples []engine.Change) {
 	s.exclusive(func(c *shard.Call) {

@@ -196,7 +196,7 @@ func (s *state) apply(b *group.Batch) error {
 	case b.Origin == originEffects, b.Origin == originIntake:
 		err = s.applyChanges(changes, b)
 	case b.Origin == originSamples:
-		defer s.engine.Fetch(changes).End()
+		defer s.fetchSampled(changes).End()
 		s.compare(b.Index, changes)
 	default:
 		err = unknownOrigin(b.Origin)
