@@ -48,12 +48,21 @@ func (w *world) agreement() error {
 	return nil
 }
 
-// checkData applies laws 1 and 2 to each dataset, and law 3 to each disk.
-func (w *world) checkData() bool {
-	if w.has(exceptions[fullCopy].in) && w.peakBytes() > tightDiskBytes/9 && w.await(*patience/4, w.agreement) != nil {
+// requireAgreement lets the operator enlarge disks that are too small for the data, if copies stay apart.
+func (w *world) requireAgreement() bool {
+	storedBytes := w.peakBytes()
+	if w.has("sites") { // until a write is settled, the ledger has the name of its member too
+		storedBytes *= 2
+	}
+	if w.has(exceptions[fullCopy].in) && storedBytes > tightDiskBytes/9 && w.await(*patience/4, w.agreement) != nil {
 		w.addDiskSpace()
 	}
-	if !w.require(copiesDiffer, w.agreement) || !w.require(staysDown, onEach(w.entrances(), w.checkApplications)) {
+	return w.require(copiesDiffer, w.agreement)
+}
+
+// checkData applies laws 1 and 2 to each dataset, and law 3 to each disk.
+func (w *world) checkData() bool {
+	if !w.requireAgreement() || !w.require(staysDown, onEach(w.entrances(), w.checkApplications)) {
 		return false
 	}
 	if w.has("nodes !loss") { // reads show only the leaders' copies

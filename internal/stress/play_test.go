@@ -108,7 +108,7 @@ func (w *world) preload() bool {
 	w.beginLoad(min(w.targetBytes()/3, memoryBytes/10))
 	w.pass(preloadTime)
 	w.endLoad()
-	if !w.require(copiesDiffer, w.agreement) || !w.require(keepsTombstones, onEach(w.members(), (*server).hasNoTombstones)) {
+	if !w.requireAgreement() || !w.require(keepsTombstones, onEach(w.members(), (*server).hasNoTombstones)) {
 		return false
 	}
 	w.restedAt = w.now()
