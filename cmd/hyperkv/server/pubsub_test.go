@@ -230,23 +230,19 @@ func TestSlowSubscriber(t *testing.T) {
 			slow, quick = append(slow, s), append(quick, q)
 		}
 		message := strings.Repeat("x", size)
-		var hearing sync.WaitGroup
-		count := 16_000_000 / size
-		for _, c := range quick {
-			hearing.Go(func() {
-				for i := range count {
-					v, err := c.Receive(testkit.Patience)
-					if err != nil || len(v.Elems) != 3 || len(v.Elems[2].Str) != size {
-						t.Errorf("message %d: %v", i, err)
-						return
+		const bursts, burstBytes = 32, 500_000 // the quick ones read each burst, so they never come near the limit
+		for burst := range bursts {
+			for range burstBytes / size {
+				testkit.Must(t, publisher, "PUBLISH", "ch", message)
+			}
+			for _, c := range quick {
+				for i := range burstBytes / size {
+					if v, err := c.Receive(testkit.Patience); err != nil || len(v.Elems) != 3 || len(v.Elems[2].Str) != size {
+						t.Fatalf("message %d of burst %d: %v", i, burst, err)
 					}
 				}
-			})
+			}
 		}
-		for range count {
-			testkit.Must(t, publisher, "PUBLISH", "ch", message)
-		}
-		hearing.Wait()
 		expect(t, publisher, "(integer) 3", "PUBLISH", "ch", "end")
 		for _, c := range slow {
 			for {
