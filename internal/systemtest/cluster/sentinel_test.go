@@ -39,11 +39,15 @@ func (s story) sentinel(node int) client {
 	return client{s, conn}
 }
 
-// awaitsMaster asks a Sentinel port for the address once there is a master. Before that, the question would end the connection.
-func (c client) awaitsMaster(name, address string) {
-	c.Helper()
-	c.awaits("SENTINEL MASTER "+name, "[… flags master …]")
-	c.awaits("SENTINEL get-master-addr-by-name "+name, address)
+// awaitMaster asks a node's Sentinel port until it names an address. Each lookup has its own connection, because a lookup without a master
+// ends the connection. That can happen after the port has named one: a leader that was paused leads for a moment when it continues.
+func (s story) awaitMaster(node int, address string) {
+	s.Helper()
+	testkit.Eventually(s, "the master "+address, func() bool {
+		port := s.sentinel(node)
+		defer port.Close()
+		return matches(port.ask("SENTINEL get-master-addr-by-name mymaster"), address)
+	})
 }
 
 // master is the node that leads the keys.
@@ -195,7 +199,8 @@ func TestStaleNodeAnnouncesNoMaster(t *testing.T) {
 		s.client(stale).expect("ROLE; CLUSTER INFO; READWRITE; GET k", "[slave ? 0 connect -1]; …cluster_state:fail…; OK; CLUSTERDOWN …")
 
 		s.signal(syscall.SIGCONT, master, other)
-		port.awaitsMaster("mymaster", "[127.… 7411]")
+		port.awaits("SENTINEL MASTER mymaster", "[… flags master …]")
+		s.awaitMaster(stale, "[127.… 7411]")
 	})
 }
 
@@ -218,7 +223,8 @@ func TestSentinelPortWithTLSAndPassword(t *testing.T) {
 	defer conn.Close()
 	port := client{s, testkit.NewConn(conn)}
 	port.expect("SENTINEL MASTERS; AUTH sesame; AUTH watcher wrong; AUTH watcher sesame", "NOAUTH …; WRONGPASS …; WRONGPASS …; OK")
-	port.awaitsMaster("shop", "["+s.Host(a)+" 7414]")
+	port.awaits("SENTINEL MASTER shop", "[… flags master …]") // before that, the lookup would end the connection
+	port.awaits("SENTINEL get-master-addr-by-name shop", "["+s.Host(a)+" 7414]")
 }
 
 func TestSentinelPortIsRefusedWhereItCannotWork(t *testing.T) {
@@ -265,7 +271,7 @@ func TestLocalClusterForSentinelClients(t *testing.T) {
 	systemtest.Contains(t, run("SENTINEL=yes", "start"), "Sentinel ports of mymaster: 7413 to 7415")
 	run("SENTINEL=", "kill", "a")
 	run("SENTINEL=", "start")
-	s.sentinel(a).awaitsMaster("mymaster", "["+s.Host(a)+" 700…]")
+	s.awaitMaster(a, "["+s.Host(a)+" 700…]")
 }
 
 // What docs/sentinel.md says to type under "Coming from Sentinel" does what it says.
