@@ -65,3 +65,11 @@ func TestLongBatchWithAnUnknownCommandChangesNothing(t *testing.T) {
 		t.Errorf("the first key has %q after the error %v", have[0], err)
 	}
 }
+
+func TestParallelFollowerPlansALongBatchInParts(t *testing.T) {
+	changes, _, _ := longBatch()
+	a := newEngine(t, Options{}, onShards(4)).NewApplier()
+	if barrier := a.planRepeats(changes, 1); barrier != 1+plannedMax || len(a.parallel.steps) != plannedMax {
+		t.Errorf("a plan has %d steps and ends at change %d of %d", len(a.parallel.steps), barrier, len(changes))
+	}
+}
