@@ -11,7 +11,8 @@ import (
 
 // A short effect takes several times its bytes as an Effect, because each argument has a slice header. So a long unit may hold
 // packed effects. A packed effect stands for several effects: its Database is their negative count, and its one argument is
-// their batch, compressed, since each key's name is there several times. It exists only in memory, and AppendUnit encodes it as the effects that it stands for.
+// their batch, compressed, since each key's name is there several times. It exists only in memory, and AppendUnit encodes it as
+// the effects that it stands for.
 
 // Pack returns one packed effect for at least one effect. The result borrows nothing.
 func Pack[E Record](effects []E) E {
