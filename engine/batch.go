@@ -75,6 +75,9 @@ func (l *Loop) copyGroup(s *Session, g *group) *batch {
 	if cap(t.bytes) < size && !s.input.ownsArgs {
 		t.bytes = make([]byte, 0, size)
 	}
+	if cap(t.args) < count {
+		t.args = make([][]byte, 0, count)
+	}
 	if g.count*s.replies.usualBytes > replyKeepBytes {
 		if spare, _ := largeReplies.Get().(*[]byte); spare != nil {
 			t.reply = *spare

@@ -98,7 +98,7 @@ func (x *crossingScratch) include(e *Engine, c *Command, args [][]byte) error {
 	if err != nil {
 		return err
 	}
-	x.keys = keys
+	x.keys, x.hashes = keys, slices.Grow(x.hashes, len(keys)-from)
 	for _, at := range x.keys[from:] {
 		key := args[at]
 		hash := uint64(0)

@@ -100,17 +100,30 @@ func TestLargeCommands(t *testing.T) {
 	}
 }
 
-// A command costs memory and work in proportion to its size, whatever it consists of.
+// A command costs memory and work in proportion to its size, whatever it consists of, and also if it has to wait for its shard.
 func TestLargeCommandIsCopiedOnce(t *testing.T) {
+	for _, busyShards := range [][]int{{}, {0}, {1}, {0, 1}} {
+		t.Run(fmt.Sprint("busy shards ", busyShards), func(t *testing.T) { checkCopiedOnce(t, busyShards) })
+	}
+}
+
+func checkCopiedOnce(t *testing.T, busyShards []int) {
 	e := newEngine(t, Options{}, onShards(2))
 	p := connect(t, e)
 	f := func(name string, count, size int) {
 		t.Helper()
 		request := resp.AppendCommandString(nil, append([]string{"DEL"}, strings.Fields(strings.Repeat(strings.Repeat("k", size)+" ", count))...)...)
+		var releases []func()
+		for _, index := range busyShards {
+			releases = append(releases, busy(t, e, index))
+		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		for sent := 0; sent < len(request); sent += 64 << 10 {
 			p.session.Feed(request[sent:min(len(request), sent+64<<10)])
+		}
+		for _, release := range releases {
+			release()
 		}
 		p.expect(":0\r\n")
 		runtime.ReadMemStats(&after)
