@@ -3,7 +3,6 @@ package merging
 import (
 	"slices"
 
-	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
@@ -42,19 +41,23 @@ type peerDigest struct {
 // An audit is one walk.
 type audit struct {
 	walk *dataWalk // nil between two
-	// changes are those of the partitions when it began.
-	changes, sums [slot.Partitions]uint64
-	gated         [slot.Partitions][gateCount]uint64
 	// cold are the keys that it has met on disk, of which ReadAudited has read the first so many.
 	cold []coldKey
 	read int
 }
 
+// A runningSum is what an audit has found of one partition so far.
+type runningSum struct {
+	// changes is that of the partition when the audit began.
+	changes, sum uint64
+	gated        [gateCount]uint64
+}
+
 // add adds the sum of a key with a type.
-func (a *audit) add(partition int, t object.Type, sum uint64) {
-	a.sums[partition] += sum
+func (r *runningSum) add(t object.Type, sum uint64) {
+	r.sum += sum
 	if level := levelOf(t); level >= documentLevel {
-		a.gated[partition][level-documentLevel] += sum
+		r.gated[level-documentLevel] += sum
 	}
 }
 
@@ -93,36 +96,36 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 	if a.walk == nil {
 		a.walk = new(dataWalk)
 		for _, p := range b.mine {
-			a.changes[p.number], a.sums[p.number], a.gated[p.number] = p.changes, 0, [gateCount]uint64{}
+			p.audited = runningSum{changes: p.changes}
 		}
 	}
 	if len(a.cold) > 0 {
 		b.auditCold(needs)
 		return true
 	}
-	some := slices.ContainsFunc(b.mine, func(p *partition) bool { return a.changes[p.number] == p.changes })
+	some := slices.ContainsFunc(b.mine, func(p *partition) bool { return p.audited.changes == p.changes })
 	if some && a.walk.step(b, func(p *partition, database int, key []byte) {
-		if a.changes[p.number] != p.changes {
+		if p.audited.changes != p.changes {
 			return
 		}
 		k := b.open(database, key, p)
 		if e := k.shallowEntry(); e.Exists() && e.IsStub() {
 			a.postpone(k, e)
 		} else {
-			a.add(p.number, typeOf(e), k.sumOf(e, nil))
+			p.audited.add(typeOf(e), k.sumOf(e, nil))
 		}
 	}) {
 		return true
 	}
 	repeats := a.walk.repeats // two such walks tend to repeat the same keys
-	a.walk = nil
+	*a = audit{}              // with the room of its cold keys
 	for _, p := range b.mine {
-		d, sum := &p.digest, a.sums[p.number]
-		if a.changes[p.number] != p.changes {
+		d, sum := &p.digest, p.audited.sum
+		if p.audited.changes != p.changes {
 			continue
 		}
 		if !repeats && d.last.changes == p.changes && d.last.sum == sum && (d.changes != p.changes || d.sum != sum) {
-			d.seen, d.sum, d.gated, d.changes = append(d.seen[:0], p.seen...), sum, a.gated[p.number], p.changes
+			d.seen, d.sum, d.gated, d.changes = append(d.seen[:0], p.seen...), sum, p.audited.gated, p.changes
 			d.published++
 		}
 		d.last.changes, d.last.sum = p.changes, sum

@@ -76,8 +76,8 @@ func (b *Book) auditCold(needs *shard.Needs) {
 	defer bench.Close()
 	for i := range a.cold[:a.read] {
 		c := &a.cold[i]
-		number := c.partition.number
-		if a.changes[number] != c.partition.changes {
+		audited := &c.partition.audited
+		if audited.changes != c.partition.changes {
 			continue
 		}
 		k := b.open(c.database, c.stub.Name, c.partition)
@@ -89,8 +89,8 @@ func (b *Book) auditCold(needs *shard.Needs) {
 		case c.err == nil:
 			sum, c.err = k.sumPreview(e, &c.preview, &bench)
 		}
-		if a.add(number, typeOf(e), sum); c.err != nil {
-			a.changes[number] = 0 // no partition has that, so this walk gives it no digest
+		if audited.add(typeOf(e), sum); c.err != nil {
+			audited.changes = 0 // no partition has that, so this walk gives it no digest
 		}
 	}
 	clear(a.cold[:a.read])

@@ -105,6 +105,7 @@ type partition struct {
 	// awaited is the inlet that has asked for all of it, if one has.
 	awaited *Inlet
 	digest  digest
+	audited runningSum
 
 	baselines baselines
 	// tombstones is the second horizon of retain.go.

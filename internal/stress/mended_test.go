@@ -45,6 +45,8 @@ var mendedStories = []string{
 	"seed=381530 setup=two-sites shards=8 apps=articles value=10B tags=hot fill=100% events=old-volume@3:4-8",
 	// A refusal inside the array of BF.INSERT, which is no acknowledgement.
 	"seed=659909 setup=cross-slot shards=64 apps=sessions,deduplication value=100KB collections=few fill=400% events=firewall@2:1-1,stop@2:5-7 then=export,restart",
+	// What the audit of each shard keeps between two walks.
+	"seed=256853 setup=three-sites backend=lmdb shards=64 disk=cold apps=carts,publisher fill=40% events=pause-link@1:3-3,backup@3:4-10,stop@3:4-7 then=export",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {
