@@ -133,7 +133,7 @@ func (c *Client) roundTrip() (resp.Value, error) {
 		if c.closed {
 			return resp.Value{}, ErrClosed
 		}
-		if c.session.suspended == notSuspended && c.session.pipeline.empty() {
+		if c.session.suspended == notSuspended && c.session.pipeline.empty() && !c.session.cluster.holdsReplies() {
 			return resp.Value{}, ErrNoReply
 		}
 		<-c.wake

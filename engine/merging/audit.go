@@ -118,7 +118,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 		return true
 	}
 	repeats := a.walk.repeats // two such walks tend to repeat the same keys
-	*a = audit{}              // with the room of its cold keys
+	*a = audit{}              // frees the memory of a.cold
 	for _, p := range b.mine {
 		d, sum := &p.digest, p.audited.sum
 		if p.audited.changes != p.changes {
