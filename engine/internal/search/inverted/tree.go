@@ -316,5 +316,11 @@ func (t *tree) estimate(least, most uint64) (n int) {
 	for _, chunk := range t.chunks[c.spot.chunk:end.chunk] {
 		leaves += len(chunk)
 	}
-	return n + leaves*t.count/t.leaves
+	if leaves > 1 {
+		return n + leaves*t.count/t.leaves
+	}
+	for ; c.upTo(most); c.next() { // the average leaf says little about parts of one or two leaves
+		n++
+	}
+	return n
 }

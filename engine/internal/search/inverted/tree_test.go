@@ -70,6 +70,22 @@ func TestTreeAgreesWithAMap(t *testing.T) {
 	}
 }
 
+func TestEstimateCountsARangeThatIsNoLongerThanALeaf(t *testing.T) {
+	p := NewPart(NewLayout(new(schema.Index)), 0)
+	defer p.Close()
+	const highs = 200
+	for high := range uint64(highs) {
+		for low := range uint32(high) {
+			p.words.insert(pair{high, low})
+		}
+	}
+	for high := range uint64(highs) {
+		if n := p.words.estimate(high, high); n != int(high) {
+			t.Fatalf("%d pairs are estimated as %d", high, n)
+		}
+	}
+}
+
 func comparePairs(a, b pair) int {
 	switch {
 	case a.less(b):
