@@ -20,9 +20,15 @@ func (s *server) writeCanaries() error {
 	return nil
 }
 
+// crashLoopUptime is how long a server must run after an exit on a full disk. In a crash loop, each process answers for a moment.
+const crashLoopUptime = 5 * time.Second
+
 // recover waits until each server is ready and takes writes, unless it is full.
 func (w *world) recover() bool {
 	serves := onEach(w.members(), func(s *server) error {
+		if uptime := time.Since(s.started); s.exitedOnFullDisk && uptime < crashLoopUptime {
+			return fmt.Errorf("it has exited on a full disk, and was last started %v ago", uptime)
+		}
 		for number := range canaries {
 			r := s.writable().ask("SET", "recovered:"+itoa(number), "1")
 			if isFull := w.wasFull.Load() || w.has("tight"); r.err != nil && (!r.saysFull() || !isFull) {
@@ -34,7 +40,8 @@ func (w *world) recover() bool {
 		}
 		return s.ready()
 	})
-	if w.has(exceptions[fullCopy].in) && w.await(*patience/4, serves) != nil && w.exitedOnFullDisk.Load() {
+	if w.has(exceptions[fullCopy].in) && w.await(*patience/4, serves) != nil &&
+		slices.ContainsFunc(w.servers, func(s *server) bool { return s.exitedOnFullDisk }) {
 		w.addDiskSpace()
 	}
 	return w.require(staysDown, serves)

@@ -41,6 +41,8 @@ type server struct {
 	isStopping  bool
 	hadFullDisk bool
 	started     time.Time
+	// exitedOnFullDisk says that a process has exited as exitOnFullDisk allows.
+	exitedOnFullDisk bool
 	// told is closed once the server has taken the operator's last command.
 	told chan struct{}
 }
@@ -124,7 +126,7 @@ func (s *server) kill() {
 		text := strings.TrimSpace(p.Log())
 		mayExit = mayExit && namesFullDisk.MatchString(text[max(0, len(text)-4096):])
 		if mayExit {
-			w.exitedOnFullDisk.Store(true)
+			s.exitedOnFullDisk = true
 		}
 		lastLine, locked := text[strings.LastIndex(text, "\n")+1:], exceptions[exitOnLock]
 		if !mayExit && (!w.has(locked.in) || !strings.Contains(lastLine, locked.sentence)) {

@@ -53,8 +53,6 @@ type world struct {
 	timeline
 	// wasFull says that some server has been so full that it may have evicted.
 	wasFull atomic.Bool
-	// exitedOnFullDisk says that some server has exited as exitOnFullDisk allows.
-	exitedOnFullDisk atomic.Bool
 	// hasCanaries says that the bystanders' keys must exist.
 	hasCanaries atomic.Bool
 	// disturbances counts the events under which a server need not answer. disturbedAt is when the last one has ended.
