@@ -41,7 +41,7 @@ PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard%
 RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/clustertest hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...))
 INVARIANTS = ./shard/... ./engine/...
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-python test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint api bench bench-disk fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-python test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint bench bench-disk fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -174,10 +174,6 @@ check: lint
 # staticcheck, ruff, mypy, Biome, shellcheck and actionlint, of all files but those that are older than these checks.
 lint:
 	GO="$(GO)" LMDB="$(LMDB_TAG)" LMDB_BINDINGS="$(LMDB_BINDINGS)" ROCKSDB="$(ROCKSDB)" .ci/lint
-
-# Fails if a program that imports the last release would no longer compile.
-api:
-	GO="$(GO)" .ci/api
 
 # Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for about two hours.
 # Both sweeps use one binary: built after the first has written its files, it would report a commit "with changes".

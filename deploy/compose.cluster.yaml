@@ -22,7 +22,7 @@ x-settings: &settings
 
 x-node: &node
   # No image is published: the first "up" builds one, for node1.
-  image: hyperkv:0.6.0-dev
+  image: hyperkv:0.7.0-dev
   pull_policy: never
   healthcheck:
     # Fails while any slot has no leader.

@@ -9,7 +9,7 @@ name: hyperkv
 services:
   hyperkv:
     # No image is published: the first "up" builds one.
-    image: hyperkv:0.6.0-dev
+    image: hyperkv:0.7.0-dev
     build: ..
     pull_policy: never
     # Any setting of docs/configuration.md can be added as HYPERKV_NAME.

@@ -22,7 +22,7 @@ import (
 )
 
 // Version is the version of HyperKV. A release sets it when it is linked.
-var Version = "0.6.0-dev"
+var Version = "0.7.0-dev"
 
 // RedisVersion is the level of Redis whose commands HyperKV answers, which is
 // what clients look for. The setting redis_version makes a server report another one.

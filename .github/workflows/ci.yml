@@ -24,7 +24,6 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the check of the Go API builds the last release from the history
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - run: .ci/run

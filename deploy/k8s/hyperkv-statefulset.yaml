@@ -80,7 +80,7 @@ spec:
     spec:
       containers:
         - name: hyperkv
-          image: hyperkv:0.6.0-dev
+          image: hyperkv:0.7.0-dev
           imagePullPolicy: IfNotPresent
           args: [serve, --config, /etc/hyperkv/hyperkv.yaml]
           env:

@@ -23,8 +23,11 @@ cp "$2/persist/backend/lmdb/binding_system.go" persist/backend/lmdb/binding_powe
 sed -i.orig /SetSafeContext/d netio/transit.go
 go build -buildvcs=false -pgo=off -tags poll_opt,lmdb_system -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
 
-// LastReleaseCommit is release 0.5.0.
-const LastReleaseCommit = "8aeb63b"
+// LastReleaseCommit is release 0.6.0.
+const LastReleaseCommit = "0c7ac765"
+
+// CommitWithoutSketches is release 0.5.0, the last one without sketches, suggestions and a cluster's replication stream.
+const CommitWithoutSketches = "8aeb63b"
 
 // CommitWithoutJSON is release 0.4.0, the last one that cannot read JSON documents.
 const CommitWithoutJSON = "55302a5"
@@ -37,9 +40,10 @@ cp "$2/go.mod" "$2/go.sum" .
 go build -buildvcs=false -pgo=off -tags "poll_opt,$3" -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
 
 var (
-	buildReleasedOnce    = sync.OnceValues(func() (string, error) { return buildCommit(ReleasedCommit, releasedBuild) })
-	buildLastReleaseOnce = sync.OnceValues(func() (string, error) { return buildCommit(LastReleaseCommit, lastReleaseBuild) })
-	buildWithoutJSONOnce = sync.OnceValues(func() (string, error) { return buildCommit(CommitWithoutJSON, lastReleaseBuild) })
+	buildReleasedOnce        = sync.OnceValues(func() (string, error) { return buildCommit(ReleasedCommit, releasedBuild) })
+	buildLastReleaseOnce     = sync.OnceValues(func() (string, error) { return buildCommit(LastReleaseCommit, lastReleaseBuild) })
+	buildWithoutSketchesOnce = sync.OnceValues(func() (string, error) { return buildCommit(CommitWithoutSketches, lastReleaseBuild) })
+	buildWithoutJSONOnce     = sync.OnceValues(func() (string, error) { return buildCommit(CommitWithoutJSON, lastReleaseBuild) })
 )
 
 // ReleasedBinary returns the path of a hyperkv built from ReleasedCommit. The file lies beside that of Binary, and is built only
@@ -53,6 +57,12 @@ func ReleasedBinary(t testing.TB) string {
 func LastReleaseBinary(t testing.TB) string {
 	t.Helper()
 	return binaryOfCommit(t, LastReleaseCommit, buildLastReleaseOnce)
+}
+
+// BinaryWithoutSketches is ReleasedBinary for release 0.5.0.
+func BinaryWithoutSketches(t testing.TB) string {
+	t.Helper()
+	return binaryOfCommit(t, CommitWithoutSketches, buildWithoutSketchesOnce)
 }
 
 // BinaryWithoutJSON is ReleasedBinary for release 0.4.0.

@@ -77,7 +77,7 @@ func TestRollingUpgradeOfTheLastReleaseAndBackUnderWrites(t *testing.T) {
 	t.Parallel()
 	s := releasedSetup(t)
 	s.program = testkit.LastReleaseBinary(t)
-	upgradeAndRollBack(t, s, topology.FifthLevel)
+	upgradeAndRollBack(t, s, topology.SixthLevel)
 }
 
 func upgradeAndRollBack(t *testing.T, s setup, oldLevel int) {

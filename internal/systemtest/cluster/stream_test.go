@@ -163,7 +163,7 @@ func TestStreamWaitKnowsAFollowerThatHasJustCome(t *testing.T) {
 func TestStreamIsRefusedWithAnOlderNode(t *testing.T) {
 	t.Parallel()
 	s := story{t, testkit.NewCluster(t, 3, strings.Fields(followedFlags)...)}
-	s.Under = []string{"sh", "-c", `shift; exec "$0" "$@"`, testkit.LastReleaseBinary(t)}
+	s.Under = []string{"sh", "-c", `shift; exec "$0" "$@"`, testkit.BinaryWithoutSketches(t)}
 	s.Start(t, a)
 	s.Under = nil
 	s.Start(t, b)

@@ -3,7 +3,7 @@ package released
 import "hyperkv/internal/testkit"
 
 // commits are the releases, the newest first. When LastReleaseCommit moves on, add its old value here.
-var commits = []string{testkit.LastReleaseCommit, testkit.CommitWithoutJSON}
+var commits = []string{testkit.LastReleaseCommit, testkit.CommitWithoutSketches, testkit.CommitWithoutJSON}
 
 // A correction replaces a passage of a release's transcript or test, whose other assertions then still run.
 type correction struct{ file, was, is string }

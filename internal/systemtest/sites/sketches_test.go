@@ -9,7 +9,7 @@ import (
 )
 
 func TestSketchesWaitForTheUpgradeOfAnOlderSite(t *testing.T) {
-	released := testkit.LastReleaseBinary(t)
+	released := testkit.BinaryWithoutSketches(t)
 	all := newSites(t, 2)
 	today, old := all[0], all[1]
 	today.startWith([]string{"--data-dir", today.dir})

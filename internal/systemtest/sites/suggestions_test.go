@@ -7,7 +7,7 @@ import (
 )
 
 func TestSuggestionsWaitForTheUpgradeOfAnOlderSite(t *testing.T) {
-	released := testkit.LastReleaseBinary(t)
+	released := testkit.BinaryWithoutSketches(t)
 	all := newSites(t, 2)
 	today, old := all[0], all[1]
 	today.startWith([]string{"--data-dir", today.dir})
@@ -38,7 +38,7 @@ func TestSuggestionsWaitForTheUpgradeOfAnOlderSite(t *testing.T) {
 
 // A site notes what it keeps from an older peer. The last release starts on those notes.
 func TestSiteWithoutSuggestionsCanBeRolledBack(t *testing.T) {
-	released := testkit.LastReleaseBinary(t)
+	released := testkit.BinaryWithoutSketches(t)
 	all := newSites(t, 2)
 	today, old := all[0], all[1]
 	old.program = released
