@@ -180,10 +180,18 @@ func (f *cuckoo) displace(i cuckooItem) bool {
 	return false
 }
 
+// hasAllLayers reports whether cf_max_expansions keeps the call from adding a layer.
+func (f *cuckoo) hasAllLayers(c *shard.Call) bool {
+	return f.sizes().layers() >= c.Limits().CuckooLayersMax && c.IsRefusable()
+}
+
 func (f *cuckoo) grow(c *shard.Call) error {
 	h := f.sizes()
 	if h.expansion() == 0 || h.layers() == cuckooLayersMax {
 		return errCuckooFull
+	}
+	if f.hasAllLayers(c) {
+		return errLayersMax
 	}
 	bytes := h.bodyBytes(h.layers() + 1)
 	if err := reserve(c, f.id, bytes, bytes-h.bodyBytes(h.layers())); err != nil {

@@ -185,7 +185,7 @@ func cuckooReserve(c *shard.Call) error {
 // openForAdding opens the command's filter, or creates it by the request.
 func (f *cuckoo) openForAdding(c *shard.Call, q *cuckooRequest) (created bool, err error) {
 	err = f.openForWrite(c, errNotFound)
-	if err == nil && f.sizes().layers() >= c.Limits().CuckooLayersMax && c.IsRefusable() {
+	if err == nil && f.hasAllLayers(c) {
 		return false, errLayersMax
 	}
 	if err == nil || err != errNotFound || q.createsNone {
@@ -264,7 +264,7 @@ func planCuckooInsert(args [][]byte, limits *object.Limits) (blank, error) {
 // CF.INSERT key [CAPACITY capacity] [NOCREATE] ITEMS item [item ...]
 // CF.INSERTNX key [CAPACITY capacity] [NOCREATE] ITEMS item [item ...]
 //
-// An item for which the filter has no room is answered with -1. Once memory was refused, so are all later items.
+// An item for which the filter has no room is answered with -1. Once memory or a layer was refused, so are all later items.
 func (a cuckooAdding) many(c *shard.Call) error {
 	var f cuckoo
 	q, items, err := parseCuckooInsert(c.Args, c.Limits())

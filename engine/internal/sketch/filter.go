@@ -82,8 +82,8 @@ func recordCreation(c *shard.Call, loadChunk string, header []byte) {
 	c.Effect([]byte(loadChunk), c.Key(), c.Int(headerPosition), header)
 }
 
-// recordItems names the effect of a command that has created its filter, or has refused the last of its items for lack of memory.
-// A follower might have that memory.
+// recordItems names the effect of a command that has created its filter, or has refused the last of its items for lack of memory
+// or of layers. A follower might have those.
 func recordItems(c *shard.Call, items, refused int, created bool) {
 	if c.Changed() && (created || refused > 0) && refused < items {
 		c.Effect(c.Args[:len(c.Args)-refused]...)
