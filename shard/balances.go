@@ -27,6 +27,9 @@ func (s *Shard) publishBalances() {
 		}
 	}
 	b[accounts.Values] = max(s.footprint.bytes-b.Sum(), 0)
+	if s.cut != nil {
+		b[accounts.Snapshots] += s.cut.flushed
+	}
 	b[accounts.FreeSlots] = s.footprint.free
 	_, b[accounts.History] = s.eviction.chooser.Bytes(0, 0)
 	for account, bytes := range b {

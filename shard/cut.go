@@ -18,13 +18,15 @@ import (
 type cut struct {
 	taker Taker
 	left  []cutDatabase // those that have not come to their end; the first is at work
-	met   [][]byte      // names that the scan of the first has left for takeLarge
 	large []*cutLarge   // values that are being taken, one after the other
 	named map[cutName]*cutLarge
 
 	written  uint64 // setDisk.written when it began, and so before the snapshot's View was opened
 	withheld int64  // about how many bytes of large values it has whose keys were evicted
 	evicted  int64  // bytes of other values that eviction has made it take since the last slice
+
+	flushed int64 // bytes of the databases that are gone; see cut_flushed.go
+	spilled int64 // bytes that the taker has spilled to get rid of those
 }
 
 // cutDatabase is a database as it was called when the cut began. It may be called
@@ -33,8 +35,10 @@ type cutDatabase struct {
 	number int
 	db     *keyspace.DB
 	cursor uint64
-	all    bool // the scan has come round
+	met    [][]byte // names that the scan has left for takeLarge
+	all    bool     // the scan has come round
 	gone   bool
+	bytes  int64 // its part of cut.flushed
 }
 
 // A Taker is a snapshot writer: it receives each key as the key was when the cut began. Its methods are called under the turn
@@ -60,6 +64,11 @@ type Taker interface {
 	// Full says that it has taken enough for now. A key that changes has to be taken
 	// all the same.
 	Full() bool
+	// Spill calls slice, and writes what that takes to a temporary file. It returns how many bytes those were, or false
+	// without a call if there is no such file or no room in it.
+	Spill(slice func()) (bytes int64, can bool)
+	// Overrun says that the cut holds more memory than it may. The Taker has to call AbandonCut.
+	Overrun()
 	// Abandon says that nothing more will come, and that what was taken is not wanted.
 	Abandon()
 }
@@ -102,32 +111,45 @@ func (s *Shard) TakeSlice(nanos int64) (more bool) {
 	c.evicted = 0
 	end := clock.Monotonic() + nanos
 	for len(c.left) > 0 {
-		at := &c.left[0]
-		for !at.all {
-			if s.takeLarge(at, end) {
-				return true
-			}
-			for scans := 0; scans < cutScans && !at.all && len(c.met) == 0; scans++ {
-				at.cursor = at.db.Scan(at.cursor, func(e keyspace.Entry) { s.meet(at, e) })
-				at.all = at.cursor == 0
-				if nanos <= 0 || c.taker.Full() {
-					break
-				}
-			}
-			if !at.all && (clock.Monotonic() > end || c.taker.Full()) {
-				return true
-			}
-		}
-		if s.takeLarge(at, end) {
+		if s.takeDatabase(nanos <= 0, end) {
 			return true
 		}
-		if at.gone {
-			go at.db.Close()
-		}
-		c.left = c.left[1:]
 	}
 	s.cut = nil
 	s.listen(listenSnapshot, false)
+	return false
+}
+
+// takeDatabase takes keys of the first database that is left, until the end of the slice, and tells whether that database has
+// more. With singly the clock is read after each step of the scan.
+func (s *Shard) takeDatabase(singly bool, end int64) (more bool) {
+	c := s.cut
+	at := &c.left[0]
+	if at.gone && c.taker == Taker(nobody{}) { // no later cut looks at the marks of its keys
+		at.all, at.met = true, nil
+	}
+	for !at.all {
+		if s.takeLarge(at, end) {
+			return true
+		}
+		for scans := 0; scans < cutScans && !at.all && len(at.met) == 0; scans++ {
+			at.cursor = at.db.Scan(at.cursor, func(e keyspace.Entry) { s.meet(at, e) })
+			at.all = at.cursor == 0
+			if singly || c.taker.Full() {
+				break
+			}
+		}
+		if !at.all && (clock.Monotonic() > end || c.taker.Full()) {
+			return true
+		}
+	}
+	if s.takeLarge(at, end) {
+		return true
+	}
+	if at.gone {
+		s.closeFlushed(at)
+	}
+	c.left = c.left[1:]
 	return false
 }
 
@@ -136,7 +158,7 @@ func (s *Shard) meet(at *cutDatabase, e keyspace.Entry) {
 	switch {
 	case !at.db.Pending(e):
 	case s.isLarge(at.number, e), s.cut.taker.Full(): // one bucket may have a dozen values that are nearly large
-		s.cut.met = append(s.cut.met, bytes.Clone(e.Key()))
+		at.met = append(at.met, bytes.Clone(e.Key()))
 	default:
 		s.take(at.number, e)
 	}
@@ -163,6 +185,8 @@ func (nobody) Continue(int64) bool                           { return false }
 func (nobody) Hold(int)                                      {}
 func (nobody) Halt()                                         {}
 func (nobody) Full() bool                                    { return false }
+func (nobody) Spill(slice func()) (int64, bool)              { slice(); return 0, true }
+func (nobody) Overrun()                                      {}
 func (nobody) Abandon()                                      {}
 
 // take takes an entry if it is of the cut and was not taken.
@@ -268,13 +292,4 @@ func (c *cut) place(db *keyspace.DB) (int, bool) {
 		}
 	}
 	return 0, false
-}
-
-// keep takes over a database that is emptied, if some of it is still to be taken.
-func (c *cut) keep(db *keyspace.DB) bool {
-	i, ours := c.place(db)
-	if ours {
-		c.left[i].gone = true
-	}
-	return ours
 }

@@ -74,11 +74,11 @@ func (s *Shard) takeLarge(at *cutDatabase, end int64) (more bool) {
 			c.large[0] = nil
 			c.large = c.large[1:]
 		}
-		if len(c.met) == 0 {
+		if len(at.met) == 0 {
 			return false
 		}
-		name := c.met[0]
-		c.met = c.met[1:]
+		name := at.met[0]
+		at.met = at.met[1:]
 		// It may be gone by now, or have been taken because it changed.
 		switch e := at.db.Find(Hash(name), name); {
 		case !e.Exists() || !at.db.Pending(e):

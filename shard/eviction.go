@@ -240,6 +240,7 @@ func (s *Shard) reviewEviction() {
 		s.reviewDisk()
 	}
 	s.publishFootprint()
+	s.shedFlushed()
 	s.publishBalances()
 	s.reviewQuotas()
 	if l.Bytes|l.MaxMemory != 0 && s.looseBytes() > s.looseMax(l) {

@@ -156,8 +156,9 @@ func (set *Set) otherBytes() int64 {
 }
 
 // Resident is the memory that the shards answer for under a limit: the data, what eviction has taken,
-// and free slots that are about to be given back. Safe for concurrent use.
-func (set *Set) Resident() (n int64) {
+// free slots that are about to be given back, and FlushedBytes. Safe for concurrent use.
+func (set *Set) Resident() int64 {
+	n := set.FlushedBytes()
 	for _, s := range set.Shards {
 		n += s.footprint.publicBytes.Load() + s.eviction.resident.Load()
 	}

@@ -145,6 +145,8 @@ type Set struct {
 	roughBytes atomic.Int64
 	// unsweptBytes is the sum of their footprint.toldUnswept.
 	unsweptBytes atomic.Int64
+	// flushedBytes is the sum of their cut.flushed.
+	flushedBytes atomic.Int64
 	exceeded     exceededTime
 	victimIdle   atomic.Int64
 	// exhaustions counts how often Exhausted has said yes.

@@ -59,7 +59,7 @@ func (s *Shard) flush(c *Call, database int, async bool) {
 // discard gives back the memory of a database that was emptied.
 func (s *Shard) discard(db *keyspace.DB, async bool) {
 	switch {
-	case s.cut != nil && s.cut.keep(db):
+	case s.cut != nil && s.keepFlushed(db):
 	case async:
 		go db.Close()
 	default:

@@ -356,7 +356,9 @@ func (s *Shard) publish() {
 	if st.touched.empty() {
 		return
 	}
-	s.publishFootprint()
+	if s.publishFootprint(); s.cut != nil {
+		s.shedFlushed()
+	}
 	if st.evictedNanos != st.public.evictedNanos.Load() {
 		st.public.evicted.Store(st.evicted)
 		st.public.evictedNanos.Store(st.evictedNanos)

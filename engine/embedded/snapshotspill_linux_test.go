@@ -104,6 +104,14 @@ func changeDuringSnapshot(t *testing.T, dir string, keys int, create func(key st
 	for i := range keys {
 		must(t, c, create(strconv.Itoa(i))...)
 	}
+	if err := l.changeDuringSnapshot(t, dir, change); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// changeDuringSnapshot returns the error of the snapshot. Without one, the snapshot has to be the dataset before the change.
+func (l *lab) changeDuringSnapshot(t *testing.T, dir string, change func(l *lab)) error {
+	t.Helper()
 	want := l.dataset(t)
 	l.fill(t, dir)
 	var taken blocks
@@ -118,10 +126,51 @@ func changeDuringSnapshot(t *testing.T, dir string, keys int, create func(key st
 	<-paused
 	change(l)
 	close(resume)
-	if err := <-ended; err != nil {
-		t.Fatal(err)
+	err := <-ended
+	if err == nil {
+		taken.requireDataset(t, len(l.Shards.Shards), want)
 	}
-	taken.requireDataset(t, 1, want)
+	return err
+}
+
+// A full server is flushed and filled again while its snapshot stands still.
+func TestFlushedDatabaseMakesRoomForNewData(t *testing.T) {
+	const valueBytes = 10_000
+	value := strings.Repeat("v", valueBytes)
+	f := func(shards int, dir string, wantErr error, flush ...[]string) {
+		t.Helper()
+		l := newLab(t, shards, epoch)
+		defer l.Close()
+		c := l.client(t)
+		defer c.Close()
+		for i := range 300 {
+			number := strconv.Itoa(i)
+			must(t, c, "SET", number, value)
+			must(t, c, "APPEND", "string", value)
+			must(t, c, "RPUSH", "list", value)
+			must(t, c, "HSET", "hash"+strconv.Itoa(i%2), number, value)
+		}
+		err := l.changeDuringSnapshot(t, dir, func(l *lab) {
+			for _, command := range flush {
+				must(t, c, command...)
+			}
+			limit := l.MaxMemory()
+			for i := 0; l.Shards.Bytes() < limit*3/4; i++ {
+				must(t, c, "SET", strconv.Itoa(i), value)
+			}
+			if bytes := l.Shards.Bytes() + l.Shards.FlushedBytes(); bytes > limit+limit/16 {
+				t.Errorf("old and new data take %d bytes of %d", bytes, limit)
+			}
+		})
+		if !errors.Is(err, wantErr) || l.Shards.FlushedBytes() != 0 {
+			t.Errorf("the snapshot has left %d bytes, and ended with: %v", l.Shards.FlushedBytes(), err)
+		}
+	}
+	f(1, t.TempDir(), nil, []string{"FLUSHALL"})
+	f(3, t.TempDir(), nil, []string{"FLUSHDB", "ASYNC"})
+	f(1, t.TempDir(), nil, []string{"SWAPDB", "0", "1"}, []string{"SELECT", "1"}, []string{"FLUSHDB"}, []string{"SELECT", "0"})
+	f(1, t.TempDir(), nil, []string{"EVAL", "redis.call('DEL', 'list') return redis.call('FLUSHALL')", "0"})
+	f(1, t.TempDir()+"/missing", snapshot.ErrTooFar, []string{"FLUSHALL"})
 }
 
 // All keys are deleted while the snapshot stands still.

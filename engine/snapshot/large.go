@@ -8,6 +8,7 @@ import (
 	"hyperkv/internal/clock"
 	"hyperkv/internal/longcopy"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/spool"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
@@ -62,6 +63,8 @@ type part struct {
 	of    *large
 	bytes []byte
 	last  bool // of the value
+	// shed is where the spool has the bytes instead, if it has.
+	shed spool.Extent
 }
 
 // Large implements shard.Taker.
@@ -110,10 +113,14 @@ func (t *taker) Continue(nanos int64) (more bool) {
 	t.parts[len(t.parts)-1].last = true
 	t.large[0] = nil // or its bytes would stay as long as the list does
 	t.large = t.large[1:]
-	if l.any {
-		t.add(Block{Keys: 1, large: l})
-	}
 	return false
+}
+
+// endPart ends the part that a slice has begun, if any.
+func (t *taker) endPart() {
+	if len(t.large) > 0 && t.large[0].written() {
+		t.cut(t.large[0])
+	}
 }
 
 // cut ends a part.
@@ -124,12 +131,18 @@ func (t *taker) cut(l *large) {
 	} else {
 		room = make([]byte, 0, l.partBytes)
 	}
+	p := part{of: l}
 	if l.text != nil {
-		t.parts = append(t.parts, part{of: l, bytes: l.buf})
-		l.buf = room[:0]
+		p.bytes, l.buf = l.buf, room[:0]
 	} else {
-		t.parts = append(t.parts, part{of: l, bytes: l.w.Take(room)})
+		p.bytes = l.w.Take(room)
 	}
+	if t.isShedding && len(p.bytes) > 0 {
+		if extent, isSpilled := t.put(p.bytes); isSpilled {
+			p.bytes, p.shed = nil, extent
+		}
+	}
+	t.parts = append(t.parts, p)
 }
 
 // write begins to write a collection.
@@ -202,13 +215,7 @@ func (l *large) copyText() (more bool) {
 func (t *taker) gather(p part) {
 	l := p.of
 	if l.out == nil {
-		size := headBytes
-		if l.text != nil {
-			size += l.text.Len()
-		} else {
-			size += l.past.Bytes()
-		}
-		l.out = longcopy.Make(size)
+		l.out = longcopy.Make(headBytes + l.size)
 		if l.text != nil && !t.o.Compress {
 			l.out = append(l.out, t.textHead(l)...)
 		}
@@ -221,7 +228,7 @@ func (t *taker) textHead(l *large) []byte {
 	w := t.writer()
 	t.head(l, w)
 	w.Type(rdb.TypeString)
-	w.Length(uint64(l.text.Len()))
+	w.Length(uint64(l.size))
 	return w.Take([]byte{})
 }
 

@@ -19,6 +19,7 @@ import (
 //  1. The parts of a large value wait until the value is complete.
 //  2. Old values that queue behind a slow sink wait until the shard's cut has ended. A goroutine moves them to the spool.
 //  3. Changes can outrun that goroutine: one pipeline of pops may copy a hundred lists. Their shard then writes to the spool itself.
+//  4. The keys of a flushed database go there when new data needs their memory: see Spill.
 //
 // What the spool refuses stays in memory, as without a limit. Safe for concurrent use.
 type spill struct {
@@ -46,7 +47,7 @@ func (s *spill) exceeds(bytes int64) bool {
 		return false
 	}
 	used := max(s.engine.Shards.Used(), s.engine.Shards.Bytes()) // on a node, Used may leave out the shards that it follows
-	return 2*bytes > share+(limit-used)/2
+	return 2*bytes > share+(limit-used-s.engine.Shards.FlushedBytes())/2
 }
 
 // hasFile makes the spool at the first call. The spool leaves the disk room for the snapshot itself, and most of the rest for the log.
@@ -110,7 +111,7 @@ func (o *outlet) place(l *large) {
 	}
 }
 
-// keep keeps a part until its value is complete. A spilled value then goes to the sink; a spilled string is not compressed.
+// keep keeps a part until its value is complete, and then gives the value to the sink. A spilled string is not compressed.
 func (o *outlet) keep(ctx context.Context, t *taker, p part) error {
 	l, s := p.of, o.spill
 	if !l.isPlaced {
@@ -119,10 +120,15 @@ func (o *outlet) keep(ctx context.Context, t *taker, p part) error {
 		}
 	}
 	if !l.isSpilled {
-		if t.gather(p); p.last && !l.any {
-			s.gatheredBytes.Add(-int64(l.size))
+		if t.gather(p); !p.last {
+			return nil
 		}
-		return nil
+		defer s.gatheredBytes.Add(-int64(l.size))
+		block := Block{Bytes: t.bytes(l), Keys: 1}
+		if l.out = nil; !l.any { // all members have expired
+			return nil
+		}
+		return o.write(block)
 	}
 	if len(p.bytes) > 0 {
 		l.pieces = append(l.pieces, s.put(p.bytes, 0))
@@ -165,10 +171,9 @@ func (t *taker) queuesTooMuch() bool {
 // overflow spills a block that a change has made if the room is taken, and reports whether it has. Otherwise the block takes room.
 func (t *taker) overflow(b *Block) bool {
 	s, bytes := t.spill, int64(cap(b.Bytes))
-	if s.exceeds(s.queuedBytes.Load()+bytes) && s.hasFile() {
-		if extent, err := s.file.Put(b.Bytes); err == nil {
+	if t.isShedding || s.exceeds(s.queuedBytes.Load()+bytes) && s.hasFile() {
+		if extent, isSpilled := t.put(b.Bytes); isSpilled {
 			t.overflowed = append(t.overflowed, piece{extent: extent, keys: b.Keys})
-			t.keepSpare(b.Bytes, t.roomMax)
 			return true
 		}
 	}
@@ -177,6 +182,35 @@ func (t *taker) overflow(b *Block) bool {
 	return false
 }
 
+// put moves bytes to the spool, under the turn. It needs the file.
+func (t *taker) put(p []byte) (_ spool.Extent, isSpilled bool) {
+	extent, err := t.spill.file.Put(p)
+	if t.spoolRefuses = err != nil; err == nil {
+		t.shedBytes += int64(len(p))
+		t.keepSpare(p, t.roomMax)
+	}
+	return extent, err == nil
+}
+
+// stubMemoryBytes is about the memory of a stub that waits for run.
+const stubMemoryBytes = 256
+
+// Spill implements shard.Taker. Stubs stay in memory, as far as there is room for them.
+func (t *taker) Spill(slice func()) (bytes int64, can bool) {
+	s := t.spill
+	if t.spoolRefuses || s.engine.SpoolDir.Load() == nil || !s.hasFile() || s.exceeds(int64(len(t.stubs))*stubMemoryBytes*s.shards) {
+		return 0, false
+	}
+	t.isShedding, t.shedBytes = true, 0
+	slice()
+	t.endPart()
+	t.isShedding = false
+	return t.shedBytes, true
+}
+
+// Overrun implements shard.Taker.
+func (t *taker) Overrun() { t.fail(ErrTooFar) }
+
 // spillQueue moves blocks to the spool while run is held up. It has a goroutine of its own. If the spool fails, isSpilling stays set, so that
 // no other goroutine is started.
 func (t *taker) spillQueue() {
@@ -184,8 +218,7 @@ func (t *taker) spillQueue() {
 		var blocks []Block
 		t.shard.Do(func() {
 			if t.isSpilling = t.queuesTooMuch(); t.isSpilling {
-				blocks = slices.DeleteFunc(slices.Clone(t.ready), func(b Block) bool { return b.large != nil })
-				t.ready, t.behind = slices.DeleteFunc(t.ready, func(b Block) bool { return b.large == nil }), 0
+				blocks, t.ready, t.behind = t.ready, nil, 0
 			}
 		})
 		works = len(blocks) > 0 && t.spill.hasFile()

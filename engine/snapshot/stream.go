@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"context"
 	"errors"
 	"io"
 
@@ -52,6 +53,22 @@ func (o *outlet) write(b Block) error {
 	b.Bytes = longcopy.Clone(b.Bytes) // its memory is used again
 	o.deferred = append(o.deferred, b)
 	return nil
+}
+
+// writePart passes on the next part of a large value. After the last part, the sink has the value.
+func (o *outlet) writePart(ctx context.Context, t *taker, p part) (err error) {
+	if p.shed.Bytes > 0 {
+		if p.bytes, err = o.spill.file.Take(p.shed); err != nil {
+			return err
+		}
+	}
+	if p.last && p.of.any {
+		t.total++
+	}
+	if o.streams(t, p.of) {
+		return o.stream(t, p)
+	}
+	return o.keep(ctx, t, p)
 }
 
 // streams reports whether the parts of a value go to stream, and not to keep.

@@ -27,7 +27,6 @@ type Block struct {
 	// AnnexesLeftOut marks the last block of a snapshot in which streams have lost their annexes. It has no keys.
 	AnnexesLeftOut bool
 
-	large *large // that is still to become Bytes
 	// queuedBytes is the block's part of spill.queuedBytes.
 	queuedBytes int64
 }
@@ -250,6 +249,9 @@ type taker struct {
 	overflowed []piece
 	// isScanning says that blocks come from TakeSlice, and not from changes.
 	isScanning bool
+	// isShedding says that they come from Spill, which has written shedBytes. spoolRefuses ends that.
+	isShedding, spoolRefuses bool
+	shedBytes                int64
 }
 
 func newTaker(s *shard.Shard, limits *object.Limits, now int64, o *Options) *taker {
@@ -312,7 +314,10 @@ func (t *taker) usage(e keyspace.Entry) (idle int64, frequency int) {
 
 // Full implements shard.Taker.
 func (t *taker) Full() bool {
-	return len(t.ready) > t.changed || len(t.stubs) >= stubsMax || t.stubBytes >= stubBytesMax
+	if t.isShedding {
+		return t.spoolRefuses
+	}
+	return len(t.ready) > t.changed || len(t.parts) > 0 || len(t.stubs) >= stubsMax || t.stubBytes >= stubBytesMax
 }
 
 // end ends a block.
@@ -333,7 +338,7 @@ func (t *taker) end() {
 
 // add hands a block on.
 func (t *taker) add(b Block) {
-	if t.spill != nil && !t.isScanning && b.large == nil && t.overflow(&b) {
+	if t.spill != nil && !t.isScanning && t.overflow(&b) {
 		return
 	}
 	t.behind += len(b.Bytes)
@@ -368,7 +373,7 @@ func (t *taker) recycle(blocks []Block, parts []part) {
 }
 
 func (t *taker) keepSpare(p []byte, bytesMax int) {
-	if cap(p) <= bytesMax && len(t.spare) < spareMax {
+	if cap(p) > 0 && cap(p) <= bytesMax && len(t.spare) < spareMax {
 		t.spare = append(t.spare, p)
 	}
 }
@@ -401,9 +406,7 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 				t.end()
 			}
 			t.isScanning = false
-			if len(t.large) > 0 && t.large[0].written() {
-				t.cut(t.large[0])
-			}
+			t.endPart()
 			blocks, t.ready, t.behind = t.ready, blocks[:0], 0
 			parts, t.parts = t.parts, parts[:0]
 			stubs, t.stubs, t.stubBytes = t.stubs, stubs[:0], 0
@@ -412,23 +415,10 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 			}
 		})
 		for i := 0; i < len(parts) && err == nil; i++ {
-			if out.streams(t, parts[i].of) {
-				err = out.stream(t, parts[i])
-			} else {
-				err = out.keep(ctx, t, parts[i])
-			}
+			err = out.writePart(ctx, t, parts[i])
 		}
 		for i := 0; i < len(blocks) && err == nil; i++ {
-			switch l := blocks[i].large; {
-			case l == nil:
-				err = store(blocks[i])
-			case l.isSpilled || out.streams(t, l):
-				t.total++
-			default:
-				blocks[i].Bytes, blocks[i].large = t.bytes(l), nil
-				err = store(blocks[i])
-				t.spill.gatheredBytes.Add(-int64(l.size))
-			}
+			err = store(blocks[i])
 			if cap(blocks[i].Bytes) > t.roomMax { // it must not wait with the shard for the pace's turn
 				blocks[i] = Block{}
 			}

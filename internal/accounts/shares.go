@@ -118,7 +118,7 @@ var (
 	PeerBacklog = share(Buffers, 16, 4*mib, 0, never, "changes that wait for one site, with eviction or a backend")
 	PeerNames   = share(Buffers, 32, 0, 0, never, "names of the keys that are compared with one site")
 
-	WithheldValues = share(Snapshots, 128, 0, 0, evicting, "evicted values, above which keys that the snapshot has written go first")
+	WithheldValues = share(Snapshots, 128, 0, 0, evicting, "evicted values, above which keys that the snapshot has written go first; flushed databases that have not spilled yet")
 
 	LooseSlots = share(FreeSlots, 256, 0, 0, always, "free slots at which a full server compacts; writes wait at three times as many")
 )

@@ -55,7 +55,7 @@ var Table = [Count]Row{
 	Tracking:  {"tracking", "the key names of CLIENT TRACKING", limitOfCache, "by invalidating keys"},
 	Queries:   {"queries", "search queries and cursors", limitOfCache, "by failing the query that exceeds the share"},
 	Buffers:   {"buffers", "all else: the Go heap, the replication backlog, buffers of logs, links and backends", limitOfCache, "by garbage collection"},
-	Snapshots: {"snapshots", "evicted values that a running snapshot has yet to write", nothing, "as the snapshot proceeds"},
+	Snapshots: {"snapshots", "evicted values and flushed databases that a running snapshot has yet to write", nothing, "as the snapshot proceeds"},
 	FreeSlots: {"free_slots", "fragmentation", nothing, "by compaction"},
 	Replicas:  {"replicas", "output that waits for slow replicas", nothing, "by disconnecting at `client-output-buffer-limit`"},
 }
