@@ -52,7 +52,9 @@ func copyFile(ctx context.Context, f *rdb.File, t Target) error {
 			return nothingBehind(f)
 		}
 		raw, err := f.Raw()
-		if err != nil {
+		if f.Skips(err) {
+			continue
+		} else if err != nil {
 			return fmt.Errorf("the key %.64q: %w", k.Name, err)
 		}
 		if rdb.Empty(k.Type, raw) {

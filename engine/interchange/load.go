@@ -95,7 +95,9 @@ func (l *loading) read(ctx context.Context, f *rdb.File) error {
 			return fmt.Errorf("the key %.64q is in database %d, and there are %d (databases)", k.Name, k.Database, l.databases)
 		}
 		raw, short, err := l.rawValue(f)
-		if err != nil {
+		if f.Skips(err) {
+			continue
+		} else if err != nil {
 			return named(k.Name, err)
 		}
 		if l.o.Pass != nil {
@@ -329,6 +331,8 @@ func (w *loader) load(b *batch) error {
 		switch err := w.buildValue(b, i); {
 		case errors.Is(err, rdb.ErrEmpty):
 			w.sum.Empty++
+			continue
+		case b.inFile(i) && b.file.Skips(err):
 			continue
 		case err != nil:
 			return named(key, err)

@@ -123,9 +123,12 @@ func (f *File) Next() (*Key, error) {
 // Value is Reader.Value for the key that Next has returned.
 func (f *File) Value(t Type, v Visitor) error { return f.where(f.Body.Value(t, v)) }
 
-// Raw is Body.Raw.
+// Raw is Body.Raw that refuses a value which is too large to be loaded: see Body.Skips.
 func (f *File) Raw() ([]byte, error) {
 	raw, err := f.Body.Raw()
+	if err == nil && f.key.Type == TypeModule2 {
+		err = RawPayload(TypeModule2, raw).oversize()
+	}
 	return raw, f.where(err)
 }
 

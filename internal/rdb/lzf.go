@@ -114,7 +114,29 @@ func lzfLiterals(dst, run []byte) []byte {
 	return dst
 }
 
-// lzfExpand appends what compressed stands for to dst, if it is n bytes.
+// lzfSpan takes whole instructions from the front of compressed until they stand for at least so many bytes, and returns how long
+// they are and what they stand for.
+func lzfSpan(compressed []byte, wanted int) (used, gained int) {
+	for gained < wanted && used < len(compressed) {
+		control := int(compressed[used])
+		size, length := 2, control>>5+2
+		switch {
+		case control < lzfLiteralMax:
+			size, length = control+2, control+1
+		case control>>5 == 7:
+			if size = 3; used+1 < len(compressed) {
+				length += int(compressed[used+1])
+			}
+		}
+		if used+size > len(compressed) {
+			break
+		}
+		used, gained = used+size, gained+length
+	}
+	return used, gained
+}
+
+// lzfExpand appends what compressed stands for to dst, if it is n bytes. dst is the text before those.
 func lzfExpand(dst, compressed []byte, n int) (out []byte, ok bool) {
 	start := len(dst)
 	for i := 0; i < len(compressed); {
@@ -143,7 +165,7 @@ func lzfExpand(dst, compressed []byte, n int) (out []byte, ok bool) {
 		}
 		from := len(dst) - (control&0x1f<<8 | int(compressed[i])) - 1
 		i++
-		if from < start || len(dst)-start+length > n {
+		if from < 0 || len(dst)-start+length > n {
 			return nil, false
 		}
 		for length > 0 { // more at each turn, if it reads what it writes

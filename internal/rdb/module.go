@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -29,6 +30,8 @@ type ModuleType struct {
 	Version, OldestVersion, NewestVersion int
 	// Check reads all items of a value, and says what is wrong with them. A value that passes can be loaded.
 	Check func(m *ModuleReader) error
+	// Bounded says that Check refuses a value of more than TextBytesMax as Oversize.
+	Bounded bool
 	// Module is the name of the module that Redis needs for such values, and Values is what messages call them.
 	Module, Values string
 	// Content, if set, is Check that also shows the value in parts, which are the same whichever server has written the value. It is
@@ -161,6 +164,14 @@ type ModuleItem struct {
 
 // moduleItem reads the next item, or the end.
 func (r *Reader) moduleItem() (item ModuleItem, err error) {
+	if item, err = r.moduleItemHead(); err == nil && item.Tag == ModuleText {
+		item.Text, err = r.Text()
+	}
+	return item, err
+}
+
+// moduleItemHead is moduleItem that reads only the tag of a text.
+func (r *Reader) moduleItemHead() (item ModuleItem, err error) {
 	tag, err := r.Length()
 	switch {
 	case err != nil:
@@ -178,8 +189,6 @@ func (r *Reader) moduleItem() (item ModuleItem, err error) {
 		}
 	case ModuleDouble:
 		item.Real, err = r.Double()
-	case ModuleText:
-		item.Text, err = r.Text()
 	}
 	return item, err
 }
@@ -187,7 +196,14 @@ func (r *Reader) moduleItem() (item ModuleItem, err error) {
 // skipModuleValues passes over items and their end.
 func (r *Reader) skipModuleValues() error {
 	for {
-		if item, err := r.moduleItem(); err != nil || item.Tag == moduleEnd {
+		item, err := r.moduleItemHead()
+		if err == nil && item.Tag == ModuleText {
+			var text TextReader
+			if text, err = r.OpenText(); err == nil {
+				err = text.skip()
+			}
+		}
+		if err != nil || item.Tag == moduleEnd {
 			return err
 		}
 	}
@@ -202,6 +218,7 @@ type ModuleReader struct {
 	r     *Reader
 	ended bool
 	err   error
+	text  TextReader // of OpenText
 }
 
 // moduleValue shows a module value to v, which has to read all of its items.
@@ -226,10 +243,18 @@ func (m *ModuleReader) Err() error { return m.err }
 
 // Next reads an item of any kind; ok is false at the end of the value, and after an error.
 func (m *ModuleReader) Next() (item ModuleItem, ok bool) {
+	if item, ok = m.next(); item.Tag == ModuleText {
+		item.Text = m.wholeText()
+	}
+	return item, ok && !m.ended
+}
+
+// next is Next without the bytes of a text.
+func (m *ModuleReader) next() (item ModuleItem, ok bool) {
 	if m.ended {
 		return item, false
 	}
-	item, m.err = m.r.moduleItem()
+	item, m.err = m.r.moduleItemHead()
 	if m.ended = m.err != nil || item.Tag == moduleEnd; m.ended {
 		return ModuleItem{}, false
 	}
@@ -238,7 +263,7 @@ func (m *ModuleReader) Next() (item ModuleItem, ok bool) {
 
 // expect reads an item that has to have one of the tags.
 func (m *ModuleReader) expect(tags ...ModuleTag) ModuleItem {
-	if item, ok := m.Next(); ok && slices.Contains(tags, item.Tag) {
+	if item, ok := m.next(); ok && slices.Contains(tags, item.Tag) {
 		return item
 	}
 	if m.ended = true; m.err == nil {
@@ -260,7 +285,54 @@ func (m *ModuleReader) Float() float32 { return float32(m.expect(ModuleFloat).Re
 func (m *ModuleReader) Double() float64 { return m.expect(ModuleDouble).Real }
 
 // Text reads a text, which is borrowed until the next item is read.
-func (m *ModuleReader) Text() []byte { return m.expect(ModuleText).Text }
+func (m *ModuleReader) Text() []byte {
+	m.expect(ModuleText)
+	return m.wholeText()
+}
+
+func (m *ModuleReader) wholeText() (text []byte) {
+	if !m.ended {
+		text, m.err = m.r.Text()
+		m.ended = m.err != nil
+	}
+	return text
+}
+
+// OpenText begins a text of any length, and returns that length. Pieces has to follow before the next item is read.
+func (m *ModuleReader) OpenText() int {
+	m.text = TextReader{}
+	if m.expect(ModuleText); !m.ended {
+		m.text, m.err = m.r.OpenText()
+		m.ended = m.err != nil
+	}
+	return m.text.Len
+}
+
+// NextPiece returns the next piece of the open text, as TextReader.Next does. It is nil at the text's end.
+func (m *ModuleReader) NextPiece() (piece []byte) {
+	if !m.ended && m.text.More() {
+		piece, m.err = m.text.Next()
+		m.ended = m.err != nil
+	}
+	return piece
+}
+
+// Pieces yields what is left of the open text.
+func (m *ModuleReader) Pieces(yield func([]byte) bool) {
+	for piece := m.NextPiece(); piece != nil && yield(piece); piece = m.NextPiece() {
+	}
+}
+
+// Oversize passes over the rest of a value that is too large for HyperKV, and returns the ErrUnsupported that says so. The Reader can
+// go on behind the value: see Body.Skips.
+func (m *ModuleReader) Oversize() error {
+	if !m.ended {
+		if m.ended, m.err = true, m.text.skip(); m.err == nil {
+			m.err = m.r.skipModuleValues()
+		}
+	}
+	return cmp.Or[error](m.err, unsupportedValueError{fmt.Sprintf("a value of %s of more than %d MiB", m.Type.Name, TextBytesMax>>20)})
+}
 
 // A ModuleWriter writes the items of one module value, and then End.
 type ModuleWriter struct{ w *Writer }

@@ -79,7 +79,7 @@ func (r *Reader) skipTexts(n int) error {
 			length = 1 << length
 		}
 		if err == nil {
-			_, err = r.take(length)
+			err = r.passOver(length)
 		}
 		if err != nil {
 			return err

@@ -1,6 +1,7 @@
 package rdb
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -72,14 +73,40 @@ func (b *Body) skipUnsupported(op byte, at int64) error {
 // UnsupportedPayload describes the value of an intact DUMP payload that HyperKV has no type for. It returns "" for any
 // other payload.
 func UnsupportedPayload(payload []byte) (what string) {
-	_, err := OpenPayload(payload)
+	p, err := OpenPayload(payload)
+	if err == nil {
+		err = p.oversize()
+	}
 	if e, ok := err.(unsupportedValueError); ok {
 		return e.what
 	}
 	return ""
 }
 
-// An unsupportedValueError is the ErrUnsupported of a payload.
+// oversize returns the error of ModuleReader.Oversize if the value has that fault, and otherwise nil.
+func (p Payload) oversize() error {
+	if len(p.body) < TextBytesMax/lzfRatioMax {
+		return nil
+	}
+	if t := p.Module(); t != nil && t.Bounded {
+		if e, is := p.Visit(Nothing{}).(unsupportedValueError); is {
+			return e
+		}
+	}
+	return nil
+}
+
+// Skips reports whether the reading goes on after an error about the value of the last key. It does if the value was too large, and
+// Unsupported has been told.
+func (b *Body) Skips(err error) bool {
+	e, is := errors.AsType[unsupportedValueError](err)
+	if is = is && b.Unsupported != nil; is {
+		b.Unsupported(&b.key, e.what)
+	}
+	return is
+}
+
+// An unsupportedValueError is the ErrUnsupported of one value, whose end is known.
 type unsupportedValueError struct{ what string }
 
 func (e unsupportedValueError) Error() string {

@@ -34,6 +34,11 @@ type Visitor interface {
 func (r *Reader) Value(t Type, v Visitor) error {
 	switch t {
 	case TypeString:
+		if r.src != nil {
+			if taker, ok := v.(LongStringTaker); ok {
+				return r.longString(v, taker)
+			}
+		}
 		text, err := r.Text()
 		if err != nil {
 			return err

@@ -61,7 +61,8 @@ type documentLoader struct {
 }
 
 func (l *documentLoader) Module(m *rdb.ModuleReader) (err error) {
-	if l.value, err = jsonrdb.Read(l.value[:0], m); err == nil {
+	l.value, err = jsonrdb.ReadInSteps(l.value[:0], m, func() packed.Steps { return l.doc.CreateInSteps(l.b.Stage) })
+	if err == nil && len(l.value) > 0 {
 		l.doc.Create(l.value, l.b.Stage)
 	}
 	return err

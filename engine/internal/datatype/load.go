@@ -38,7 +38,8 @@ type Builder struct {
 	steps   steps
 }
 
-// Build reads a value in the given form. After an error, the key is as it was. A resp.Error says that the cluster lacks the Level.
+// Build reads a value in the given form. After an error, the key is as it was, or gone if a long string
+// has come from a file. A resp.Error says that the cluster lacks the Level.
 func (b *Builder) Build(r *rdb.Reader, form rdb.Type) error {
 	b.built = false
 	t := byKind[form.Kind()]

@@ -21,7 +21,7 @@ func saveString(w Writer, v Value) bool {
 	return true
 }
 
-// A stringLoader stages nothing: a string is read in one piece, after which nothing can fail.
+// A stringLoader stages nothing. A string is read in one piece, after which nothing can fail, or from a file right into its key.
 type stringLoader struct {
 	BaseLoader
 	b *Builder
@@ -30,6 +30,22 @@ type stringLoader struct {
 func (l *stringLoader) String(text []byte) error {
 	l.b.built = true
 	l.b.Call.DB.Set(l.b.Key, text, l.b.Deadline)
+	return nil
+}
+
+// LongString implements rdb.LongStringTaker.
+func (l *stringLoader) LongString(text *rdb.TextReader) error {
+	db, key := l.b.Call.DB, l.b.Key
+	room := db.Resize(key, db.SetBytes(key, nil, l.b.Deadline), text.Len)
+	for text.More() {
+		piece, err := text.Next()
+		if err != nil {
+			db.Delete(key, db.Held(key))
+			return err
+		}
+		room = room[copy(room, piece):]
+	}
+	l.b.built = true
 	return nil
 }
 

@@ -57,7 +57,7 @@ func saveZSet(w Writer, v Value) bool {
 type zsetLoader struct {
 	BaseLoader
 	b       *Builder
-	members object.ZSetBuilder
+	members object.ZSetRuns
 }
 
 func (l *zsetLoader) ZSetMember(member []byte, score float64) error {
@@ -70,7 +70,7 @@ func (l *zsetLoader) End() error {
 		return nil
 	}
 	limits := l.b.Call.Limits()
-	if l.members.Fill(l.b.Stage(l.members.Root(limits)), limits); l.members.Twice() {
+	if l.members.Fill(l.b.Stage(l.members.Root(limits)), limits) {
 		return rdb.ErrDuplicate
 	}
 	return nil

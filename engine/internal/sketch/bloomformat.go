@@ -56,9 +56,9 @@ func loadBloom(m *rdb.ModuleReader, to *loader) (fields, error) {
 		l.setFloat64(layerBitsPerItemAt, m.Double())
 		l.setUint64(layerBitsAt, m.Unsigned())
 		l[layerExponentAt] = byte(min(m.Unsigned(), math.MaxUint8))
-		array := m.Text()
-		l.setUint64(layerBytesAt, uint64(len(array)))
-		if err := to.append(array); err != nil {
+		bytes := m.OpenText()
+		l.setUint64(layerBytesAt, uint64(bytes))
+		if err := to.appendArray(m, bytes); err != nil {
 			return nil, err
 		}
 		l.setUint64(layerItemsAt, m.Unsigned())

@@ -97,13 +97,13 @@ func saveCountMin(w datatype.Writer, m rdb.ModuleWriter, v *value) {
 }
 
 func loadCountMin(m *rdb.ModuleReader, to *loader) (fields, error) {
-	width, depth, sum, array := m.Unsigned(), m.Unsigned(), m.Unsigned(), m.Text()
+	width, depth, sum, bytes := m.Unsigned(), m.Unsigned(), m.Unsigned(), m.OpenText()
 	b := blankCountMin(width, depth)
-	if len(array) == 0 || len(array) != b.bodyBytes || depth > depthMax {
+	if bytes == 0 || boundedProduct(uint64(bytes)) != b.bodyBytes || depth > depthMax {
 		return nil, damaged(m, "sizes")
 	}
 	b.header.setUint64(countMinSumAt, min(sum, math.MaxInt64))
-	return b.header, to.append(array)
+	return b.header, to.appendArray(m, bytes)
 }
 
 var countMinParting = parting{

@@ -50,14 +50,14 @@ func loadCuckoo(m *rdb.ModuleReader, to *loader) (fields, error) {
 		return nil, damaged(m, "sizes")
 	}
 	if h.bodyBytes(h.layers()) > bodyBytesMax {
-		return nil, to.tooLarge()
+		return nil, m.Oversize()
 	}
 	for _, s := range h.appendLayers(nil, h.layers()) {
-		buckets, array := m.Unsigned(), m.Text()
-		if buckets != uint64(s.bytes/h.bucketSize()) || len(array) != s.bytes {
+		buckets, bytes := m.Unsigned(), m.OpenText()
+		if buckets != uint64(s.bytes/h.bucketSize()) || bytes != s.bytes {
 			return nil, damaged(m, "layers")
 		}
-		if err := to.append(array); err != nil {
+		if err := to.appendArray(m, bytes); err != nil {
 			return nil, err
 		}
 	}

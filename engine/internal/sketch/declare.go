@@ -52,7 +52,7 @@ func (d *declaration) declare() {
 		return err
 	}
 	d.module.Check = func(m *rdb.ModuleReader) error { return d.module.Content(m, func([]byte) {}) }
-	d.module.Module, d.family.Module = moduleName, moduleName
+	d.module.Module, d.family.Module, d.module.Bounded = moduleName, moduleName, true
 	datatype.Register(&datatype.Type{
 		ID: d.id, Kind: rdb.Module, Modules: []*rdb.ModuleType{d.module}, Level: topology.SixthLevel, Family: d.family,
 		Save: d.write, Digest: d.digest, Members: d.members(d),
@@ -114,28 +114,37 @@ func (l *loader) Module(m *rdb.ModuleReader) error {
 // Reset implements datatype.Loader.
 func (l *loader) Reset() { l.staged, l.bodyBytes = value{}, 0 }
 
-// append adds an array to the body.
-func (l *loader) append(array []byte) error {
-	offset := l.bodyBytes
-	if l.bodyBytes += len(array); l.bodyBytes > bodyBytesMax {
-		return l.tooLarge()
+// reserve precedes the calls of append that add so many bytes.
+func (l *loader) reserve(m *rdb.ModuleReader, bytes int) error {
+	if l.bodyBytes+bytes > bodyBytesMax {
+		return m.Oversize()
 	}
-	if l.builder == nil {
-		l.visit(array)
-		return nil
+	if b := l.builder; b != nil && b.Call.Client != nil && b.Call.Client.Session != nil { // RESTORE, whose payload may be compressed
+		return reserve(b.Call, l.of.id, l.bodyBytes+bytes, bytes)
 	}
-	if c := l.builder.Call; c.Client != nil && c.Client.Session != nil { // RESTORE, whose payload may be compressed
-		if err := reserve(c, l.of.id, l.bodyBytes, len(array)); err != nil {
-			return err
-		}
-	}
-	l.staged.resizeBody(l.bodyBytes)
-	l.staged.body.Write(offset, array)
 	return nil
 }
 
-func (l *loader) tooLarge() error {
-	return fmt.Errorf("%w: a value of %s of more than 512 MiB", rdb.ErrUnsupported, l.of.module.Name)
+// append adds a piece to the body.
+func (l *loader) append(piece []byte) {
+	offset := l.bodyBytes
+	if l.bodyBytes += len(piece); l.builder == nil {
+		l.visit(piece)
+		return
+	}
+	l.staged.resizeBody(l.bodyBytes)
+	l.staged.body.Write(offset, piece)
+}
+
+// appendArray adds the open text, of so many bytes, to the body.
+func (l *loader) appendArray(m *rdb.ModuleReader, bytes int) error {
+	if err := l.reserve(m, bytes); err != nil {
+		return err
+	}
+	for piece := range m.Pieces {
+		l.append(piece)
+	}
+	return m.Err()
 }
 
 // damaged is the error of a module value that was read, or has failed to be read, and is no value of its type.

@@ -106,9 +106,9 @@ func (d *draft) header() fields {
 	return h
 }
 
-func (d *draft) body() fields {
-	body := make(fields, len(d.centroids)*centroidBytes)
-	for i, c := range d.centroids {
+func bodyOf(centroids []centroid) fields {
+	body := make(fields, len(centroids)*centroidBytes)
+	for i, c := range centroids {
 		c.writeTo(body[i*centroidBytes:])
 	}
 	return body
@@ -124,7 +124,7 @@ func (t *tDigest) store(d *draft) {
 	t.change()
 	copy(t.header, d.header())
 	t.resizeBody(len(d.centroids) * centroidBytes)
-	t.body.Write(0, d.body())
+	t.body.Write(0, bodyOf(d.centroids))
 }
 
 // add adds finite observations, for which the weight has room.

@@ -132,7 +132,7 @@ func (t *tDigest) replace(c *shard.Call, d *draft) error {
 	if err := t.create(c, object.TDigest, blank{d.header(), len(d.centroids) * centroidBytes}); err != nil {
 		return err
 	}
-	t.body.Write(0, d.body())
+	t.body.Write(0, bodyOf(d.centroids))
 	return c.Reply.OK()
 }
 

@@ -76,7 +76,13 @@ func loadTDigest(m *rdb.ModuleReader, to *loader) (fields, error) {
 	if to.builder == nil { // the content is what DUMP would write
 		d.compress()
 	}
-	return d.header(), to.append(d.body())
+	if err := to.reserve(m, len(d.centroids)*centroidBytes); err != nil {
+		return nil, err
+	}
+	for centroids := range slices.Chunk(d.centroids, rdb.PieceBytes/centroidBytes) {
+		to.append(bodyOf(centroids))
+	}
+	return d.header(), nil
 }
 
 // readCentroids reads the means and weights into an empty draft, and reports whether they are valid.

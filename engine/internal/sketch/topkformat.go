@@ -70,37 +70,51 @@ func loadTopK(m *rdb.ModuleReader, to *loader) (fields, error) {
 	}
 	b, err := blankTopK(uint32(k), uint32(width), uint32(depth), decay)
 	if err != nil {
-		return nil, to.tooLarge()
+		return nil, m.Oversize()
 	}
-	buckets := m.Text()
-	if uint64(len(buckets)) != width*depth*bucketBytes {
+	bucketsBytes := m.OpenText()
+	if uint64(bucketsBytes) != width*depth*bucketBytes {
 		return nil, damaged(m, "buckets")
 	}
-	padding := entriesAt(len(buckets)) - len(buckets)
-	if err := to.append(buckets); err != nil {
+	if err := to.appendArray(m, bucketsBytes); err != nil {
 		return nil, err
 	}
-	saved := fields(bytes.Clone(m.Text()))
-	if uint64(len(saved)) != k*savedEntryBytes {
+	if uint64(m.OpenText()) != k*savedEntryBytes {
 		return nil, damaged(m, "entries")
 	}
-	b.header.setUint32(topKDrawsAt, saved.uint32(savedDrawsAt))
-	entries := make(fields, padding+int(k)*entryBytes)
+	if err := to.reserve(m, b.bodyBytes-bucketsBytes); err != nil {
+		return nil, err
+	}
+	first := entriesAt(bucketsBytes)
+	to.append(make([]byte, first-bucketsBytes))
+	var entries fields
+	for saved := range m.Pieces {
+		if entries == nil {
+			b.header.setUint32(topKDrawsAt, fields(saved).uint32(savedDrawsAt))
+			entries = make(fields, len(saved)/savedEntryBytes*entryBytes)
+		}
+		n := 0
+		for one := fields(saved); len(one) > 0; one, n = one[savedEntryBytes:], n+entryBytes {
+			entry{fingerprint: one.uint32(0), count: one.uint32(savedCountAt)}.writeTo(entries[n:])
+		}
+		to.append(entries[:n])
+	}
 	for index := range int(k) {
-		one := saved[index*savedEntryBytes:]
-		e := entry{fingerprint: one.uint32(0), count: one.uint32(savedCountAt)}
 		item, isText := bytes.CutSuffix(m.Text(), []byte{0})
 		if !isText {
 			return nil, damaged(m, "items")
 		}
 		if to.builder == nil {
 			to.visit(item)
-		} else if e != (entry{}) || len(item) > 0 {
+		} else if e := entryOf(to.staged.body.From(first + index*entryBytes)); e != (entry{}) || len(item) > 0 {
 			e.text = to.staged.setText(0, item)
+			e.writeTo(to.staged.body.WritableFrom(first + index*entryBytes))
 		}
-		e.writeTo(entries[padding+index*entryBytes:])
 	}
-	return b.header, to.append(entries)
+	return b.header, nil
 }
+
+// No entry lies in two pieces.
+var _ = [1]struct{}{}[rdb.PieceBytes%savedEntryBytes]
 
 func isDecay(decay float64) bool { return decay > 0 && decay <= 1 }

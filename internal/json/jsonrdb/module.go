@@ -29,17 +29,23 @@ var (
 
 func init() {
 	check := func(m *rdb.ModuleReader) error {
-		_, err := Read(nil, m)
+		_, err := ReadInSteps(nil, m, func() packed.Steps { return noSteps{} })
 		return err
 	}
 	RedisModule.Check, PiecesModule.Check = check, check
 }
 
 // Read appends the document that a value of either module type holds.
-func Read(dst []byte, m *rdb.ModuleReader) (_ []byte, err error) {
+func Read(dst []byte, m *rdb.ModuleReader) ([]byte, error) { return ReadInSteps(dst, m, nil) }
+
+// A text of more than wholeBytesMax is read in steps of stepBytes.
+const wholeBytesMax, stepBytes = 4 << 20, 64 << 10
+
+// ReadInSteps is Read that appends nothing of a long text, and shows that document to the result of begin instead.
+func ReadInSteps(dst []byte, m *rdb.ModuleReader, begin func() packed.Steps) (_ []byte, err error) {
 	switch {
 	case m.Type == PiecesModule:
-		dst, err = readPieces(dst, m)
+		dst, err = readText(dst, piecesOf(m), begin)
 	case m.Version == versionNodes:
 		dst, err = readNode(dst, m, 0)
 	case m.Version == versionIndexedText:
@@ -48,7 +54,13 @@ func Read(dst []byte, m *rdb.ModuleReader) (_ []byte, err error) {
 			m.Text()
 		}
 	case m.Version == versionText:
-		dst, err = packed.Parse(dst, m.Text(), packed.Exact)
+		if length := m.OpenText(); length <= rdb.PieceBytes {
+			dst, err = packed.Parse(dst, m.NextPiece(), packed.Exact)
+		} else if length <= wholeBytesMax {
+			dst, err = readText(dst, m.NextPiece, nil)
+		} else {
+			dst, err = readText(dst, m.NextPiece, begin)
+		}
 	case m.Version == versionCBOR:
 		dst, err = parseCBOR(dst, m.Text())
 	default:
@@ -60,18 +72,38 @@ func Read(dst []byte, m *rdb.ModuleReader) (_ []byte, err error) {
 	return dst, m.Err()
 }
 
-// piecesBytesMax is more than the text of any document that a client can make, and packedBytesMax keeps ranks within 31 bits.
-const piecesBytesMax, packedBytesMax = 8 << 30, math.MaxInt32
+// textBytesMax is more than the text of any document that a client can make, and packedBytesMax keeps ranks within 31 bits.
+const textBytesMax, packedBytesMax = 8 << 30, math.MaxInt32
 
 var errSize = errors.New("it is too large")
 
-func readPieces(dst []byte, m *rdb.ModuleReader) ([]byte, error) {
+// piecesOf returns the next text of a value of PiecesModule at each call, and nil at the end.
+func piecesOf(m *rdb.ModuleReader) func() []byte {
+	return func() []byte {
+		for item, ok := m.Next(); ok; item, ok = m.Next() {
+			if len(item.Text) > 0 {
+				return item.Text
+			}
+		}
+		return nil
+	}
+}
+
+// readText parses the pieces of a text: in steps, or whole if begin is nil.
+func readText(dst []byte, next func() []byte, begin func() packed.Steps) ([]byte, error) {
+	if begin != nil {
+		steps := boundedSteps{Steps: begin()}
+		if err := packed.ParseInSteps(next, stepBytes, &steps); steps.bytes <= packedBytesMax {
+			return dst, err
+		}
+		return dst, errSize
+	}
 	var text []byte
-	for item, ok := m.Next(); ok; item, ok = m.Next() {
-		if int64(len(text))+int64(len(item.Text)) > piecesBytesMax {
+	for piece := next(); piece != nil; piece = next() {
+		if int64(len(text))+int64(len(piece)) > textBytesMax {
 			return dst, errSize
 		}
-		text = longcopy.Append(text, item.Text)
+		text = longcopy.Append(text, piece)
 	}
 	grown, err := packed.Parse(dst, text, packed.Exact)
 	if len(grown)-len(dst) > packedBytesMax {
@@ -79,6 +111,25 @@ func readPieces(dst []byte, m *rdb.ModuleReader) ([]byte, error) {
 	}
 	return grown, err
 }
+
+// boundedSteps passes on nothing beyond packedBytesMax.
+type boundedSteps struct {
+	packed.Steps
+	bytes int64
+}
+
+func (s *boundedSteps) Add(items packed.Value) {
+	if s.bytes += int64(items.Bytes()); s.bytes > packedBytesMax {
+		s.Steps = noSteps{}
+	}
+	s.Steps.Add(items)
+}
+
+type noSteps struct{}
+
+func (noSteps) Add(packed.Value) {}
+func (noSteps) Enter([]byte)     {}
+func (noSteps) Leave()           {}
 
 // The types of nodes in versionNodes.
 const (

@@ -22,5 +22,5 @@
 //
 // This is a format on disk: storage backends keep these bytes. A tag may be added, and none may change.
 //
-// Start with Value in value.go, then read build.go. parse.go reads JSON text.
+// Start with Value in value.go, then read build.go. parse.go reads JSON text, and steps.go a long one.
 package packed

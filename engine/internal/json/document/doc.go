@@ -24,5 +24,5 @@
 // Every change is a list of Edits at definite locations, which Apply makes in one pass. A document is owned by the turn of
 // its shard. A site hears of the edits beforehand, value by value (observe.go).
 //
-// Start with Document in document.go, then read edit.go. chunks.go and names.go are the two trees.
+// Start with Document in document.go, then read edit.go. chunks.go and names.go are the two trees, and steps.go loads a long text.
 package document
