@@ -18,10 +18,13 @@ func (d *Data) findRedisFiles() (err error) {
 		return redisfiles.Explain(err)
 	}
 	d.ignoredRedis = redisfiles.FindIgnored(d.o.Config)
+	if d.claim.Taken() {
+		return redisfiles.Admit(d.o.Config, redisfiles.HasOwnData(d.o.Config.DataDir), d.log)
+	}
 	return nil
 }
 
-// warnOfIgnoredRedisFiles is for an operator who has copied Redis' files in, named them, or gone back to Redis after a first start.
+// warnOfIgnoredRedisFiles is for an operator who has copied older files in, or files with other names than the settings say.
 func (d *Data) warnOfIgnoredRedisFiles() {
 	if d.ignoredRedis.Path == "" {
 		return

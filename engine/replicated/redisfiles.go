@@ -13,12 +13,13 @@ import (
 )
 
 // A new node whose data directory has the files of a Redis brings their data as it would that of a single server
-// (inheritance.go). The files stay where they are: once the node knows a topology without an heir, it ignores them.
+// (inheritance.go). The files stay where they are: once the node knows a topology without an heir, it ignores them, unless Redis changes them.
 
 // findRedisFiles comes after identify.
 func (f *files) findRedisFiles(c *config.Config, log *slog.Logger) (err error) {
-	if f.known != nil && f.known.Heir != f.identity.id() {
-		return nil
+	loaded := f.known != nil && f.known.Heir != f.identity.id()
+	if err := redisfiles.Admit(c, loaded || redisfiles.HasOwnData(c.DataDir), log); err != nil || loaded {
+		return err
 	}
 	if f.redis, err = redisfiles.Find(c); err != nil {
 		return redisfiles.Explain(err)

@@ -71,7 +71,7 @@ var allowed = []struct {
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"internal/clock", "internal/accounts", "internal/rdb", "engine/internal/keyless", "engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
-	{"engine/internal/redisload", []string{"engine", "engine/interchange", "internal/..."}},
+	{"engine/internal/redisload", []string{"engine", "engine/interchange", "engine/snapshot", "internal/..."}},
 	{"engine/durable", []string{"engine/internal/indexes", "engine/internal/keyless", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.

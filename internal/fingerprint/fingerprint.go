@@ -30,6 +30,18 @@ func OfNext(f *rdb.File, t rdb.Type, nowMillis int64) (Sum, error) {
 	return s.sum, err
 }
 
+// OfKey reads the value of a key, and returns a Sum that also covers the key's database, name and TTL. A key that has expired,
+// as a whole or member by member, has the zero Sum.
+func OfKey(r *rdb.Reader, k *rdb.Key, nowMillis int64) (Sum, error) {
+	var key summer
+	value := summer{nowMillis: nowMillis}
+	if err := r.Value(k.Type, &value); err != nil || value.expired(k.Deadline) || value.sum == (Sum{}) {
+		return Sum{}, err
+	}
+	err := key.add('k', k.Name, uint64(k.Database), uint64(k.Deadline), value.sum[0], value.sum[1])
+	return key.sum, err
+}
+
 // OfString returns the Sum of a string.
 func OfString(text []byte) Sum {
 	h := xxh3.Hash128(text)

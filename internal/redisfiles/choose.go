@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"os"
-	"slices"
 	"strconv"
 	"time"
 
@@ -21,7 +20,8 @@ import (
 //
 //  1. The AOF is current if its base, or one of its timestamps, is later than the time in the RDB file.
 //  2. The AOF is abandoned if the RDB file is later than the AOF's base, and has a key or value that the AOF never wrote.
-//  3. Anything else proves nothing: a counter that differs may have changed after either file was written.
+//  3. Anything else proves nothing: a counter that differs may have changed after either file was written. Then the AOF is loaded, and
+//     the start is refused unless the RDB file has the same data.
 type verdict int
 
 const (
@@ -30,35 +30,31 @@ const (
 	aofIsAbandoned
 )
 
-// Choose returns the files to load, and warns if it passes over others that may be newer. It may read all files.
-func (s *Source) Choose(ctx context.Context, log *slog.Logger) *Source {
+// Choose returns the files to load, and warns if it passes over others that may be newer. It may read all files. If nothing
+// decides between the two, unranked is the path of the RDB file, which must have the same data as the AOF.
+func (s *Source) Choose(ctx context.Context, log *slog.Logger) (chosen *Source, unranked string) {
 	if s.rival == nil {
-		return s
+		return s, ""
 	}
 	files, dump := s, s.rival
 	if s.AOF == nil {
 		files, dump = dump, files
 	}
 	log.Info("comparing the AOF and the RDB file of the Redis", "aof", files.Path, "rdb", dump.Path)
-	found := compare(ctx, files.AOF, dump.Path)
-	dumpSeemsNewer := found == aofIsAbandoned || found == undecided && fileTimesFavour(dump.Path, files.AOF)
-	loaded, ignored := s, s.rival
-	if !s.asked && dumpSeemsNewer {
-		loaded, ignored = dump, files
+	warn := func(what string, loaded, ignored *Source) {
+		log.Warn(what+`. To load the other, use "hyperkv import --flush"`, "loaded", loaded.Path, "ignored", ignored.Path)
 	}
-	var warning string
-	switch {
-	case s.asked && dumpSeemsNewer != (loaded == dump):
-		warning = "Redis has left both an AOF and an RDB file, and appendonly selects the one that may be out of date"
+	switch found := compare(ctx, files.AOF, dump.Path); {
+	case s.asked && (found == aofIsAbandoned) != (s == dump):
+		warn("Redis has left both an AOF and an RDB file, and appendonly selects the one that may be out of date", s, s.rival)
 	case s.asked || found == aofIsCurrent:
-		return loaded
 	case found == aofIsAbandoned:
-		warning = "the AOF of the Redis is ignored, because the RDB file has later writes"
+		warn("the AOF of the Redis is ignored, because the RDB file has later writes", dump, files)
+		return dump, ""
 	default:
-		warning = "Redis has left both an AOF and an RDB file, and their contents do not show which is current"
+		return files, dump.Path
 	}
-	log.Warn(warning+`. To load the other, use "hyperkv import --flush"`, "loaded", loaded.Path, "ignored", ignored.Path)
-	return loaded
+	return s, ""
 }
 
 // compare returns undecided if a file cannot be read. The load reports the error.
@@ -166,40 +162,26 @@ func (h *history) lacksWritesOf(dump string) (lacks bool) {
 	return lacks && err == nil
 }
 
-// clockSlack allows for clocks and file times that are a little off.
-const clockSlack = time.Minute
-
-// fileTimesFavour reports whether an RDB file was begun well after the last write to an AOF. A file time that is earlier than the
-// file's content was set by some tool, and counts for nothing.
-func fileTimesFavour(dump string, log *aof.Log) bool {
-	writtenAt := func(path string, notBefore time.Time) (written time.Time, credible bool) {
-		info, err := os.Stat(path)
-		if err != nil {
-			return written, false
-		}
-		return info.ModTime(), info.ModTime().Add(clockSlack).After(notBefore)
+// begunAt returns the time that an RDB file names as its own; the zero time if it names none.
+func begunAt(path string) time.Time {
+	if seconds, err := strconv.ParseInt(auxFields(path)["ctime"], 10, 64); err == nil {
+		return time.Unix(seconds, 0)
 	}
-	saved, based := begunAt(dump), begunAt(log.Files[0].Path)
-	_, credible := writtenAt(dump, saved)
-	return credible && !slices.ContainsFunc(log.Files, func(f aof.File) bool {
-		written, credible := writtenAt(f.Path, based)
-		return !credible || saved.Before(written.Add(clockSlack))
-	})
+	return time.Time{}
 }
 
-// begunAt returns the time that an RDB file names as its own; the zero time if it names none.
-func begunAt(path string) (begun time.Time) {
+// auxFields returns what an RDB file says of itself before its first key, as far as that can be read.
+func auxFields(path string) map[string]string {
+	fields := map[string]string{}
 	_ = readRDB(path, func(f *rdb.File) error {
 		f.Aux = func(name, value string) error {
-			if seconds, err := strconv.ParseInt(value, 10, 64); err == nil && name == "ctime" {
-				begun = time.Unix(seconds, 0)
-			}
+			fields[name] = value
 			return nil
 		}
-		_, err := f.Next() // the fields come before the first key
+		_, err := f.Next()
 		return err
 	})
-	return begun
+	return fields
 }
 
 func readRDB(path string, read func(*rdb.File) error) error {

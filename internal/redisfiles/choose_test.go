@@ -29,7 +29,7 @@ func command(line string) string {
 }
 
 func TestChoose(t *testing.T) {
-	const dump, log, undecided = "dump.rdb", "appendonly.aof", "do not show"
+	const dump, log, undecided = "dump.rdb", "appendonly.aof", "unranked"
 	base := rdbAt(1000, "a=1")
 	for _, c := range []struct {
 		name, aof, rdb, appendonly string
@@ -45,7 +45,7 @@ func TestChoose(t *testing.T) {
 		{"a later timestamp", base + "#TS:2001\r\n" + command("INCR a"), rdbAt(2000, "b=1"), "", 1000, log, ""},
 		{"a base without a time", command("SET a 1"), rdbAt(2000, "b=1"), "", 0, log, undecided},
 		{"a dump that is cut short", base, strings.TrimSuffix(rdbAt(2000, "b=1"), "\xff"), "", 0, log, undecided},
-		{"a counter, with file times", base + command("INCR a"), rdbAt(2000, "a=9"), "", 1000, dump, undecided},
+		{"a counter, with file times", base + command("INCR a"), rdbAt(2000, "a=9"), "", 1000, log, undecided},
 		{"a counter, with false file times", base + command("INCR a"), rdbAt(2000, "a=1"), "", 1, log, undecided},
 		{"an abandoned AOF that is asked for", base, rdbAt(2000, "b=1"), "yes", 0, log, "out of date"},
 		{"an old dump that is asked for", base, rdbAt(999, "b=1"), "no", 0, dump, "out of date"},
@@ -73,8 +73,11 @@ func TestChoose(t *testing.T) {
 			found, err := Find(cfg)
 			must(err)
 			var out strings.Builder
-			loaded := found.Choose(t.Context(), slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn})))
+			loaded, unranked := found.Choose(t.Context(), slog.New(slog.NewTextHandler(&out, &slog.HandlerOptions{Level: slog.LevelWarn})))
 			said := out.String()
+			if unranked != "" {
+				said += fmt.Sprintln(undecided, loaded.Path, unranked)
+			}
 			namesBoth := strings.Contains(said, dump) && strings.Contains(said, log)
 			if filepath.Base(loaded.Path) != c.loaded || !strings.Contains(said, c.warning) || namesBoth != (c.warning != "") {
 				t.Errorf("%s is loaded: %s", loaded.Path, said)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"hyperkv/internal/config"
-	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 )
 
@@ -46,10 +45,7 @@ func FindIgnored(c *config.Config) Ignored {
 	if len(paths) == 0 || c.Text(Setting) != "yes" || !HasOwnData(c.DataDir) {
 		return Ignored{}
 	}
-	var own int64
-	for _, folder := range []string{datadir.Journal, datadir.Snapshots, datadir.Backend} {
-		own = max(own, lastWritten(filepath.Join(c.DataDir, folder), 2))
-	}
+	own := ownLastWritten(c.DataDir)
 	newer := slices.IndexFunc(paths, func(path string) bool { return lastWritten(path, 1) > own })
 	return Ignored{Path: paths[max(newer, 0)], Newer: newer >= 0}
 }

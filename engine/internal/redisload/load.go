@@ -30,7 +30,8 @@ type Options struct {
 
 // Load gives an empty engine the whole dataset, and records nothing. After an error the engine must serve nobody.
 func Load(ctx context.Context, e *engine.Engine, o Options) error {
-	o.Source = o.Source.Choose(ctx, o.Log)
+	var unranked string
+	o.Source, unranked = o.Source.Choose(ctx, o.Log)
 	o.Log.Info("loading the data of a Redis", "file", o.Source.Path, "bytes", o.Source.Bytes)
 	began := time.Now()
 	var unsupported rdb.Inventory
@@ -46,6 +47,13 @@ func Load(ctx context.Context, e *engine.Engine, o Options) error {
 		if failed := e.Scripting().AddLibrary(source); failed != nil {
 			name, _ := rdb.FunctionName(source)
 			err = errors.Join(err, fmt.Errorf("%s: library %.64q: %w", o.Source.Path, name, failed))
+		}
+	}
+	if err == nil && unranked != "" {
+		var same bool
+		if same, err = hasSameData(ctx, e, unranked); err == nil && !same {
+			err = fmt.Errorf("%s and %s have different data, and do not show which is current: set appendonly as it was for Redis, "+
+				"to yes for the first or to no for the second", o.Source.Path, unranked)
 		}
 	}
 	if err != nil {

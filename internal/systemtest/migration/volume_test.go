@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -107,7 +108,7 @@ func TestAVolumeOfEachServerStarts(t *testing.T) {
 				redis.Stop()
 
 				flags := []string{"--data-dir", readVolume(t, dir).writeTo(t, t.TempDir())}
-				if strings.Contains(settings, "shop") {
+				if settings != "" {
 					conf := volume{"redis.conf": strings.ReplaceAll(settings, "--", "\n")}.writeTo(t, t.TempDir())
 					flags = append(flags, "--config", filepath.Join(conf, "redis.conf"))
 				}
@@ -136,25 +137,28 @@ func TestWhichFilesOfAVolumeAreLoaded(t *testing.T) {
 		flags          string
 		value, refusal string
 	}{
-		{"both", both, "", `"aof"`, ""},
+		{"both", both, "", "", "set appendonly"},
+		{"both with the same data", both.with(volume{incr: log + aofOf("SET k dump", "SET gone v PXAT 1000", "SELECT 9", "SET other value")}), "", `"dump"`, ""},
+		{"both but for a TTL", both.with(volume{incr: aofOf("SET k dump", "SELECT 9", "SET other value PXAT 4000000000000")}), "", "", "set appendonly"},
+		{"AOF on", both, "--appendonly yes", `"aof"`, ""},
 		{"AOF off", both, "--appendonly no", `"dump"`, ""},
-		{"abandoned AOF", both, "", `"dump"`, ""},
+		{"abandoned AOF by its time alone", both, "", "", "set appendonly"},
 		{"abandoned AOF that is asked for", both, "--appendonly yes", `"aof"`, ""},
 		{"turned off", both, "--load-redis-files no", "(nil)", ""},
-		{"old AOF", volume{"appendonly.aof": log, "dump.rdb": dump}, "", `"aof"`, ""},
+		{"old AOF", volume{"appendonly.aof": log, "dump.rdb": dump}, "--appendonly yes", `"aof"`, ""},
 		{"old AOF with preamble", volume{"appendonly.aof": dump + aofOf("APPEND k +aof")}, "", `"dump+aof"`, ""},
 		{"old AOF half moved", volume{"appendonly.aof": log, manifest: "file appendonly.aof seq 1 type b\n"}, "", `"aof"`, ""},
 		{"expired counter", volume{"appendonly.aof": aofOf("SET k 1 PXAT 1000", "INCR k")}, "", "(nil)", ""},
-		{"torn AOF", both.with(volume{incr: log + "*3\r\n$3\r\nSE"}), "", `"aof"`, ""},
+		{"torn AOF", both.with(volume{incr: log + "*3\r\n$3\r\nSE"}), "--appendonly yes", `"aof"`, ""},
 		{"torn AOF, strictly", both.with(volume{incr: log + "*3\r\n$3\r\nSE"}), "--aof-load-truncated no", "", "middle of a command"},
 		{"damaged AOF", both.with(volume{incr: log + "garbage\r\n" + log}), "", "", "incr.aof: at byte"},
-		{"damaged tail", both.with(volume{incr: log + "garbage\r\n"}), "--aof-load-corrupt-tail-max-size 100", `"aof"`, ""},
+		{"damaged tail", both.with(volume{incr: log + "garbage\r\n"}), "--appendonly yes --aof-load-corrupt-tail-max-size 100", `"aof"`, ""},
 		{"no manifest", volume{"dump.rdb": dump, incr: log}, "", "", "manifest is missing"},
 		{"only a manifest", volume{"dump.rdb": dump, manifest: both[manifest]}, "", "", "incr.aof"},
 		{"truncated dump", volume{"dump.rdb": dump[:len(dump)-12]}, "", "", "dump.rdb"},
 		{"empty dump", volume{"dump.rdb": ""}, "", "", "dump.rdb"},
 		{"damaged dump", volume{"dump.rdb": strings.Replace(dump, "value", "vAlue", 1)}, "", "", "checksum"},
-		{"JSON", volume{"dump.rdb": document, "appendonly.aof": document + aofOf("JSON.SET doc $.a 1")}, "", `"v"`, ""},
+		{"JSON", volume{"dump.rdb": document, "appendonly.aof": document + aofOf("JSON.SET doc $.a 1")}, "--appendonly yes", `"v"`, ""},
 		{"module type", volume{"dump.rdb": module}, "", "", `"doc"`},
 		{"Bloom filter", volume{"appendonly.aof": log + aofOf("BF.ADD seen a")}, "", `"aof"`, ""},
 		{"module command", volume{"appendonly.aof": log + aofOf("TS.ADD series 1 2")}, "", "", "TS.ADD"},
@@ -191,7 +195,7 @@ func TestAVolumeIsLoadedOnceInEachMode(t *testing.T) {
 	const keys = 3000
 	files := volume{"appendonly.aof": dumpOf(t, fmt.Sprint("DEBUG POPULATE ", keys/2, " key 10000"))}
 	for i := keys / 2; i < keys; i++ {
-		files["appendonly.aof"] += aofOf(fmt.Sprintf("SETRANGE key:%d 9999 x", i))
+		files["appendonly.aof"] += aofOf(fmt.Sprintf("SET key:%d value:%[1]d", i), fmt.Sprintf("SETRANGE key:%d 9999 \x00", i))
 	}
 	files["dump.rdb"] = dumpOf(t, fmt.Sprint("DEBUG POPULATE ", keys, " key 10000"))
 	modes := []string{"--worker-threads 64", "--appendonly no", "--snapshot-enabled no", "--max-memory 12mb --eviction-policy noeviction"}
@@ -288,20 +292,74 @@ func TestAnEmptyServerNamesTheFilesThatItIgnores(t *testing.T) {
 
 func TestRedisHasRunAgainSinceTheFirstStart(t *testing.T) {
 	t.Parallel()
-	dir := volume{"dump.rdb": dumpOf(t, "SET k v")}.writeTo(t, t.TempDir())
-	systemtest.Checks(t, 0, dir, false, "dump.rdb looks like that of a Redis")
-	for _, ranAgain := range []bool{false, false, true} {
-		if ranAgain {
-			if err := os.Chtimes(filepath.Join(dir, "dump.rdb"), time.Time{}, time.Now()); err != nil {
+	for _, mode := range []string{"--appendonly no", "--appendonly yes", "--appendonly yes --storage-backend lmdb", "older release", "node"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			dir, flags, redisFlags := t.TempDir(), strings.Fields(mode), []string{"--save", ""}
+			switch {
+			case mode == "older release":
+				flags = nil
+			case mode == "node":
+				flags = []string{"--enable-clustering", "--node-id", "a", "--cluster-port", strconv.Itoa(testkit.FreePort(t)), "--replication-factor", "1"}
+			case strings.Contains(mode, "lmdb") && !slices.Contains(backend.Names(), "lmdb"):
+				t.Skip("built without LMDB")
+			default:
+				redisFlags = append(redisFlags, flags[:2]...)
+			}
+			flags = append(flags, "--data-dir", dir)
+			runRedis := func(value string) {
+				redis := testkit.StartRedis8(t, append(redisFlags, "--dir", dir)...)
+				if run(t, testkit.Connect(t, redis), "SET k "+value); !strings.Contains(mode, "appendonly yes") {
+					run(t, testkit.Connect(t, redis), "SAVE")
+				}
+				redis.Stop()
+			}
+			serves := func(value string, more ...string) {
+				t.Helper()
+				s := testkit.StartBinary(t, append(more, flags...)...)
+				testkit.AwaitReply(t, testkit.Connect(t, s), value, "GET", "k")
+				s.Stop()
+			}
+			touch := func(at time.Time) {
+				for _, path := range append(systemtest.Files(t, dir, "*.rdb"), systemtest.Files(t, dir, "appendonlydir/*")...) {
+					if err := os.Chtimes(path, at, at); err != nil {
+						t.Fatal(err)
+					}
+				}
+			}
+			runRedis("rehearsal")
+			serves("rehearsal")
+			touch(time.Now().Add(time.Hour)) // as a copy may
+			serves("rehearsal")
+			if runRedis("cutover"); mode != "older release" {
+				touch(time.Now().Add(-time.Hour))
+			} else if err := os.Remove(filepath.Join(dir, "redis-files.json")); err != nil {
 				t.Fatal(err)
 			}
-		}
-		s := testkit.StartBinary(t, "--data-dir", dir)
-		testkit.Expect(t, testkit.Connect(t, s), `"v"`, "GET", "k")
-		if s.Stop(); strings.Contains(s.Log(), "files are ignored") != ranAgain {
-			t.Errorf("Redis has run again: %v\n%s", ranAgain, s.Log())
-		}
+			for range 2 {
+				_, err := testkit.LaunchBinary(t, nil, flags...)
+				systemtest.Contains(t, fmt.Sprint(err), "two datasets", "load_redis_files")
+			}
+			serves("rehearsal", "--load-redis-files", "no")
+			for _, name := range []string{"journal", "snapshots", "backend", "backend.json", "cluster"} {
+				if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			serves("cutover")
+			serves("cutover")
+		})
 	}
+}
+
+func TestAnExportInTheDataDirectoryIsNoSecondDataset(t *testing.T) {
+	t.Parallel()
+	dir := volume{"appendonly.aof": aofOf("SET k v")}.writeTo(t, t.TempDir())
+	systemtest.Checks(t, 0, dir, false, "appendonly.aof looks like that of a Redis")
+	s := testkit.StartBinary(t, "--data-dir", dir, "--repl-diskless-sync-delay", "0")
+	systemtest.Succeeds(t, "export", "--from", s.Addr, "-o", filepath.Join(dir, "dump.rdb"))
+	s.Stop()
+	testkit.Expect(t, testkit.Connect(t, s.Restart(t)), `"v"`, "GET", "k")
 }
 
 // The first snapshot is taken before there is a journal.
