@@ -16,13 +16,16 @@ func sketchLoads() (t table) {
 	d = collections("growing Bloom filter", mediumItems, "BF.ADD"+item)
 	t.add(d, Reads, "BF.EXISTS"+item, "BF.CARD __key__", "BF.INFO __key__", "BF.DEBUG __key__", "BF.SCANDUMP __key__ 1")
 	t.add(d, Adds, "BF.ADD"+item, "BF.MADD"+item+" __field__ __field__ __field__", "BF.INSERT __key__ CAPACITY 1000 ITEMS __field__")
+	d = sketches("Bloom filter of one chunk", 4, "BF.RESERVE __key__ 0.1 4", "BF.ADD"+item)
 	t.add(d, Changes, "BF.LOADCHUNK __key__ 9 12345678")
 
 	d = sketches("cuckoo filter", mediumItems, "CF.RESERVE __key__ 2000", "CF.ADD"+item)
 	t.add(d, Reads, "CF.EXISTS"+item, "CF.MEXISTS"+item+" __field__ __field__ __field__", "CF.COUNT"+item, "CF.ADDNX of a known item = CF.ADDNX"+item,
 		"CF.INSERTNX of a known item = CF.INSERTNX __key__ ITEMS __field__", "CF.INFO __key__", "CF.DEBUG __key__", "CF.SCANDUMP __key__ 1")
 	t.add(d, UsesItems, "CF.ADD"+item, "CF.INSERT __key__ ITEMS __field__", "CF.DEL"+item)
-	t.add(d, Changes, "CF.COMPACT __key__", "CF.LOADCHUNK __key__ 9 12345678")
+	t.add(d, Changes, "CF.COMPACT __key__")
+	d = sketches("cuckoo filter of one chunk", 1, "CF.RESERVE __key__ 8", "CF.ADD"+item)
+	t.add(d, Changes, "CF.LOADCHUNK __key__ 9 12345678")
 
 	d = sketches("count-min sketch", mediumItems, "CMS.INITBYDIM __key__ 2000 5", "CMS.INCRBY"+item+" 1")
 	t.add(d, Reads, "CMS.QUERY"+item, "CMS.INFO __key__")

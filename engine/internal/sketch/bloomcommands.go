@@ -427,7 +427,7 @@ func bloomLoad(c *shard.Call) error {
 	}
 	err := f.edit(c, object.Bloom, errNotFound)
 	if err == nil {
-		err = f.loadChunk(position, c.Args[3])
+		err = f.loadChunk(c, position, c.Args[3])
 	} else if err == errNotFound && position == headerPosition {
 		err = f.loadHeader(c, object.Bloom, planBloomChunk)
 	}
@@ -437,7 +437,7 @@ func bloomLoad(c *shard.Call) error {
 	return c.Reply.OK()
 }
 
-func (f *bloom) loadChunk(position int64, chunk []byte) error {
+func (f *bloom) loadChunk(c *shard.Call, position int64, chunk []byte) error {
 	if position <= 0 || position < int64(len(chunk)) {
 		return errBadChunk
 	}
@@ -447,6 +447,8 @@ func (f *bloom) loadChunk(position int64, chunk []byte) error {
 		return errChunkOffset
 	case room < len(chunk):
 		return errChunkLength
+	case c.IsRefusable() && !isWholeChunk(layers, offset, len(chunk)):
+		return errBadChunk
 	}
 	if f.change(); f.observer != nil {
 		number := slices.IndexFunc(layers, func(s span) bool { return int(offset) < s.offset+s.bytes })

@@ -435,7 +435,7 @@ func cuckooLoad(c *shard.Call) error {
 			err = f.loadHeader(c, object.Cuckoo, planCuckooChunk)
 		}
 	} else if err == nil {
-		err = f.loadChunk(position, c.Args[3])
+		err = f.loadChunk(c, position, c.Args[3])
 	}
 	if err != nil {
 		return err
@@ -443,9 +443,10 @@ func cuckooLoad(c *shard.Call) error {
 	return c.Reply.OK()
 }
 
-func (f *cuckoo) loadChunk(position int64, chunk []byte) error {
+func (f *cuckoo) loadChunk(c *shard.Call, position int64, chunk []byte) error {
 	offset := max(position, 0) - headerPosition - int64(len(chunk))
-	if len(chunk) == 0 || restOfLayer(f.layers(new([usualLayers]span)), offset) < len(chunk) {
+	layers := f.layers(new([usualLayers]span))
+	if len(chunk) == 0 || restOfLayer(layers, offset) < len(chunk) || c.IsRefusable() && !isWholeChunk(layers, offset, len(chunk)) {
 		return errChunkNotLoaded
 	}
 	f.change()

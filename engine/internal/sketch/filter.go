@@ -1,6 +1,8 @@
 package sketch
 
 import (
+	"slices"
+
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -14,6 +16,8 @@ import (
 const (
 	headerPosition = 1
 	chunkBytesMax  = 16 << 20
+	// oldChunkBytesMax is that of early versions of RedisBloom.
+	oldChunkBytesMax = 10 << 20
 
 	capacityMax  = 1 << 30
 	expansionMax = 1 << 15
@@ -37,6 +41,18 @@ func restOfLayer(layers []span, offset int64) int {
 		}
 	}
 	return 0
+}
+
+// isWholeChunk reports whether SCANDUMP can have returned so many bytes from an offset. A chunk that has lost its end seems to
+// begin later, since its position is that of its end. A log or a primary has what was accepted, and is not asked.
+func isWholeChunk(layers []span, offset int64, length int) bool {
+	rest := restOfLayer(layers, offset)
+	return slices.ContainsFunc(layers, func(s span) bool {
+		within := int(offset) - s.offset
+		return within+rest == s.bytes && rest > 0 && slices.ContainsFunc([]int{chunkBytesMax, oldChunkBytesMax, s.bytes}, func(size int) bool {
+			return within%size == 0 && length == min(size, rest)
+		})
+	})
 }
 
 // replyChunk answers SCANDUMP for a position behind the header. It writes nothing and returns false if no chunk is left.

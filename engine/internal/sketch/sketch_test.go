@@ -182,7 +182,16 @@ func TestChunksCarryAFilter(t *testing.T) {
 			if position = fmt.Sprint(reply.Elems[0].Int); position == "0" {
 				break
 			}
-			testkit.Must(t, c, kind+".LOADCHUNK", key+":copy", position, reply.Elems[1].Text())
+			chunk := strings.Clone(reply.Elems[1].Text())
+			for _, kept := range []int{0, 1, len(chunk) / 2, len(chunk) - 1, len(chunk) % (1 << 20)} {
+				if kept == len(chunk) {
+					continue
+				}
+				if v, err := c.Do(kind+".LOADCHUNK", key+":copy", position, chunk[:kept]); err == nil && v.Err() == nil {
+					t.Errorf("%s takes %d of the %d bytes at %s", key, kept, len(chunk), position)
+				}
+			}
+			testkit.Must(t, c, kind+".LOADCHUNK", key+":copy", position, chunk)
 		}
 		if chunks < 3 || digestOf(t, c, key) != digestOf(t, c, key+":copy") {
 			t.Errorf("%d chunks of %s give another filter", chunks, key)
