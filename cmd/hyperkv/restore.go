@@ -25,6 +25,7 @@ The data is verified before and after it is copied. No server may be using BACKU
 
 BACKUP can be an archive: a directory or s3://BUCKET/PREFIX. The latest state is restored, unless --at
 selects a time (point-in-time recovery). If the archive does not cover that time, nothing is restored.
+A partial backup needs --backup, and so does the latest state of an archive with several datasets.
 
 Run the command as the server's user or as root. The restored files belong to the owner of DIR, or
 else of its parent directory. The server can then start with any number of shards.

@@ -5,13 +5,16 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"hyperkv/engine"
+	"hyperkv/internal/config"
 	"hyperkv/internal/rdb"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -26,6 +29,11 @@ const auxSharedPrefix = "hyperkv-"
 
 // UsersBlock returns the first block of a backup that is taken through the node of a data directory. It is empty without users.
 func UsersBlock(dataDir string) (block []byte, err error) {
+	shared, err := sharedOfNode(dataDir)
+	return shared.usersBlock(), err
+}
+
+func sharedOfNode(dataDir string) (entries, error) {
 	f := &files{dir: filepath.Join(dataDir, datadir.Cluster)}
 	if err := f.readIdentity(); err != nil {
 		return nil, fmt.Errorf("read the cluster's users: %w", err)
@@ -36,7 +44,7 @@ func UsersBlock(dataDir string) (block []byte, err error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("read the cluster's users: %w", err)
 	}
-	return entries(t.Shared).usersBlock(), nil
+	return t.Shared, nil
 }
 
 func (all entries) usersBlock() (block []byte) {
@@ -114,3 +122,57 @@ func (d *Dataset) inheritedUsers(scratch *engine.Engine) (users entries, level i
 	}
 	return users, level, nil
 }
+
+// RequireOwnLogin is for a single server on a data directory. It cannot install the users of a cluster's backup, so it must not start
+// unless its own configuration decides who gets in.
+func RequireOwnLogin(c *config.Config, log *slog.Logger) error {
+	users, _ := usersOfBackup(c.DataDir) // the recovery reports a damaged snapshot
+	names := users.userNames()
+	if len(names) > 0 && definesDefaultUser(c) {
+		log.Warn("a single server has only the users of its configuration, and not those of the cluster in data_dir", "users", names)
+		return nil
+	}
+	return refuseOpenServer(c.DataDir, names)
+}
+
+// RequireOwnLoginOnNode is RequireOwnLogin for a node's directory that a single server is about to take over.
+func RequireOwnLoginOnNode(c *config.Config) error {
+	shared, err := sharedOfNode(c.DataDir)
+	if err != nil || definesDefaultUser(c) {
+		return err
+	}
+	return refuseOpenServer(c.DataDir, shared.userNames())
+}
+
+func refuseOpenServer(dataDir string, users []string) error {
+	if len(users) == 0 {
+		return nil
+	}
+	return fmt.Errorf("data_dir %s has the data of a cluster with the users %.200s, and a single server would let anybody in\n"+
+		"to keep these users, start a cluster on it: --enable-clustering. For a single server, set auth_password, or define the user \"default\" in users or aclfile",
+		dataDir, strings.Join(users, ", "))
+}
+
+// userNames leaves out deleted users.
+func (all entries) userNames() (names []string) {
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if name, isUser := strings.CutPrefix(key, kindUser); isUser && len(all[key]) > 0 {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// definesDefaultUser reports whether a configuration gives the default user a password, or any rules.
+func definesDefaultUser(c *config.Config) bool {
+	lines := c.Text("users")
+	if path := c.Text("aclfile"); path != "" {
+		text, _ := os.ReadFile(path) // the engine reports the error
+		lines = string(text)
+	} else if c.AuthPassword != "" {
+		return true
+	}
+	return defaultUserLine.MatchString(lines)
+}
+
+var defaultUserLine = regexp.MustCompile(`(?m)^[\s\x{feff}]*(user\s+)?["']?default["']?(\s|$)`)

@@ -38,14 +38,14 @@ func StartRedisIn(t testing.TB, dir string, flags ...string) *testkit.Server {
 }
 
 // StartRestored restores a backup, starts a server with a number of shards on it, and connects.
-func StartRestored(t testing.TB, from string, shards int) *testkit.Conn {
+func StartRestored(t testing.TB, from string, shards int, flags ...string) *testkit.Conn {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")
 	out := Succeeds(t, "restore", from, dir)
 	if !strings.HasSuffix(out, "start it with: hyperkv serve --data-dir "+dir+"\n") {
 		t.Errorf("restore says %s", out)
 	}
-	s := StartDurable(t, dir, "everysec", shards, "--enable-debug-command", "yes")
+	s := StartDurable(t, dir, "everysec", shards, append(flags, "--enable-debug-command", "yes")...)
 	return testkit.Connect(t, s)
 }
 

@@ -73,7 +73,7 @@ func TestWipedServerLeavesTheBackupsOfItsData(t *testing.T) {
 			s.sameDataset("[1 3]")
 			said := s.succeeds("of other datasets alone: 1", "backup", "prune", s.archive, "--keep-last", "1")
 			s.succeeds("DATASET", "backup", "list", s.archive)
-			s.succeeds("--backup 1 restores dataset", "restore", s.archive, t.TempDir())
+			s.fails("--backup 1 restores dataset", "restore", s.archive, t.TempDir())
 			s.expect("good", "--backup", "1")
 			s.runSuggested(said, "prune")
 			s.holds("[3]")

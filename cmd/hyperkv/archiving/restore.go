@@ -43,15 +43,16 @@ func (p *Place) Restore(ctx context.Context, choice Choice, dir string, force bo
 			return fmt.Errorf(`%w. "%s" shows all`, err, p.command("list"))
 		}
 	}
-	if other := lastOfOtherDataset(chains, chain.Dataset); other != nil {
-		p.say("warning: the archive has several datasets. Backup %d, of dataset %s, is restored; --backup %d restores dataset %s",
-			chain.Number, shortID(chain.Dataset), other.Number, shortID(other.Dataset))
+	if choice.Backup == 0 {
+		if err := p.requireObvious(chains, chain, choice); err != nil {
+			return err
+		}
 	}
 	p.warnOfUnmarked(a.Chains, chain)
 	dataset := chain.Dataset
 	if chain.Partial() {
 		dataset = "" // so that the backups of the restored server displace none of the cluster's
-		p.warnOfPartial(a.Chains, chain)
+		p.sayGaps(chain)
 	}
 	return datatools.RestoreWith(p.Out, p.Meter, dir, force, func(to string) error {
 		if err := p.unpack(ctx, a, chain, millis, to); err != nil {
@@ -65,15 +66,26 @@ func (p *Place) Restore(ctx context.Context, choice Choice, dir string, force bo
 	})
 }
 
-// warnOfPartial says what a partial chain lacks, and names the last full backup of its dataset.
-func (p *Place) warnOfPartial(all []archive.Chain, partial *archive.Chain) {
-	p.sayGaps(partial)
+// requireObvious returns an error unless a chain is the one that anybody would mean without --backup.
+func (p *Place) requireObvious(all []archive.Chain, chain *archive.Chain, choice Choice) error {
+	if other := lastOfOtherDataset(all, chain.Dataset); other != nil {
+		datasets := fmt.Sprintf("the archive has several datasets, as after a server was wiped: --backup %d restores dataset %s, of %s, and --backup %d restores dataset %s, of %s",
+			chain.Number, shortID(chain.Dataset), second(chain.ToMillis()), other.Number, shortID(other.Dataset), second(other.ToMillis()))
+		if choice.At.IsZero() {
+			return fmt.Errorf(`%s. "%s" shows all`, datasets, p.command("list"))
+		}
+		p.say("warning: %s. Backup %d has the time of --at", datasets, chain.Number)
+	}
+	if !chain.Partial() {
+		return nil
+	}
+	text := fmt.Sprintf("%s\n--backup %d restores it all the same", datatools.DescribeGaps(fmt.Sprint("backup ", chain.Number), gapsOf(chain)), chain.Number)
 	for _, c := range slices.Backward(all) {
-		if !c.Partial() && c.Dataset == partial.Dataset {
-			p.say("--backup %d restores the last full backup, of %s", c.Number, second(c.ToMillis()))
-			return
+		if !c.Partial() && c.Dataset == chain.Dataset {
+			return fmt.Errorf("%s, and --backup %d restores the last full backup, of %s", text, c.Number, second(c.ToMillis()))
 		}
 	}
+	return errors.New(text)
 }
 
 // unpack writes what a chain has of the second that begins at a time into an empty folder, durably.

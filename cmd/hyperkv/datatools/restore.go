@@ -107,7 +107,7 @@ func RestoreWith(out io.Writer, meter *progress.Meter, dir string, force bool, w
 	what += describeVolumes(t.dir, t.volumes) + t.nodeBackendNote
 	if replicated.HoldsUsers(t.dir) {
 		what += "\nthe backup has the users of a cluster. To keep them, bootstrap the new cluster from this directory: --enable-clustering" +
-			"\na single server drops these users, and lets anybody in unless it is given its own. For such a server,"
+			"\na single server does not get these users, and starts only with an auth_password or a default user of its own. For such a server,"
 	}
 	t.settings.Backend = cmp.Or(t.settings.Backend, t.backend)
 	fmt.Fprintf(out, "%s: %s\n%s\n", t.dir, what, t.settings.Advice(t.dir))

@@ -116,6 +116,9 @@ func TakeOverNode(ctx context.Context, c *config.Config, log *slog.Logger) error
 	if !wanted() { // another server has done it meanwhile
 		return nil
 	}
+	if err := replicated.RequireOwnLoginOnNode(c); err != nil {
+		return err
+	}
 	log.Warn("data_dir belongs to a node of a cluster: its replicas are copied for this standalone server", "data_dir", dir)
 	n, err := OpenStoppedNode(ctx, dir)
 	if err != nil {

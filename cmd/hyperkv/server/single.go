@@ -15,6 +15,7 @@ import (
 	"hyperkv/engine/durable"
 	"hyperkv/engine/linking"
 	"hyperkv/engine/merging"
+	"hyperkv/engine/replicated"
 	"hyperkv/internal/config"
 	"hyperkv/shard"
 )
@@ -33,6 +34,9 @@ type single struct {
 func (s *Server) openSingle(o engine.Options) (err error) {
 	if _, _, follows := configuredPrimary(o.Params); follows && o.Params.Int("site_id") != 0 {
 		return config.Invalid(errors.New("replicaof: a site copies no other server: give its replicas no site_id"))
+	}
+	if err := replicated.RequireOwnLogin(o.Config, o.Log); err != nil {
+		return err
 	}
 	if s.engine, err = engine.New(o); err != nil {
 		return config.Invalid(err)

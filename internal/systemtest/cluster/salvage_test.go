@@ -99,8 +99,9 @@ func TestPartialBackupOfTheLastNode(t *testing.T) {
 
 	runsPartial(t, toArchive, "backup 3: partial", "backup 2 is removed")
 	systemtest.Contains(t, systemtest.Succeeds(t, "backup", "list", archive, "--json"), `"backup":1,`, `"unconfirmed_slots":"0-16383"`)
-	systemtest.Contains(t, systemtest.Succeeds(t, "restore", archive, filepath.Join(t.TempDir(), "data")),
-		"backup 3 is partial", "--backup 1 restores the last full backup", "509 keys")
+	restored := filepath.Join(t.TempDir(), "data")
+	systemtest.Contains(t, systemtest.Fails(t, "backup 3 is partial", "restore", archive, restored), "--backup 1 restores the last full backup")
+	systemtest.Contains(t, systemtest.Succeeds(t, "restore", archive, restored, "--backup", "3"), "backup 3 is partial", "509 keys")
 }
 
 func TestSalvageNamesMissingSlots(t *testing.T) {

@@ -220,7 +220,7 @@ func TestStreamRunbook(t *testing.T) {
 		list := systemtest.Succeeds(s, "backup", "list", archive)
 		systemtest.Contains(s, list, "follower of a cluster")
 		systemtest.Succeeds(s, "backup", "verify", archive)
-		testkit.Expect(s, systemtest.StartRestored(s, archive, 1), `1) "after"`, "KEYS", "*")
+		testkit.Expect(s, systemtest.StartRestored(s, archive, 1, "--aclfile", systemtest.WriteConfig(s, "user default on nopass ~* +@all\n")), `1) "after"`, "KEYS", "*")
 		for ; ; second = second.Add(-time.Second) { // on a busy machine, a second may have no mark
 			out, code := systemtest.Run(s, command("restore", "2026-03-02T09:00:42Z", second.UTC().Format(time.RFC3339))...)
 			if code == 0 {

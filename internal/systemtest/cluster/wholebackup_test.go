@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -89,5 +90,30 @@ func TestWholeBackupAndItsTools(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "dump.rdb")
 		systemtest.RunTool(t, "redis-cli", "-h", c.Host(0), "-p", strconv.Itoa(testkit.NodePort), "--rdb", file)
 		systemtest.Checks(t, 0, file, false, "508 keys")
+	}
+}
+
+func TestASingleServerDoesNotOpenAClustersData(t *testing.T) {
+	t.Parallel()
+	c := testkit.StartCluster(t, 1, "--replication-factor", "1")
+	systemtest.DoLines(t, c.Dial(t, 0), "SET k v", "ACL SETUSER app on >secret +@all ~*")
+	backup := filepath.Join(t.TempDir(), "backup")
+	systemtest.Succeeds(t, "backup", c.Dir(0), backup)
+	c.Kill(t, 0)
+	names := func(dir string) string {
+		return fmt.Sprint(systemtest.Files(t, dir, "*"), systemtest.Files(t, dir, "snapshots/*"))
+	}
+	for dir, login := range map[string][]string{backup: {"--requirepass", "own"}, c.Dir(0): {"--aclfile", systemtest.WriteConfig(t, "user default on >own +@all ~*\n")}} {
+		before := names(dir)
+		for _, flags := range [][]string{nil, {"--aclfile", systemtest.WriteConfig(t, "user other on >own\n")}} {
+			_, err := testkit.LaunchBinary(t, nil, append(flags, "--data-dir", dir)...)
+			systemtest.Contains(t, fmt.Sprint(err), "with the users app", "--enable-clustering")
+		}
+		if after := names(dir); after != before {
+			t.Errorf("the refused starts have changed %s to %s", before, after)
+		}
+		conn := testkit.Connect(t, testkit.StartBinary(t, append(login, "--data-dir", dir)...))
+		testkit.AwaitReply(t, conn, "OK", "AUTH", "own")
+		testkit.AwaitReply(t, conn, `"v"`, "GET", "k")
 	}
 }
