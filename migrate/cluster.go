@@ -6,14 +6,15 @@ import (
 	"slices"
 
 	"hyperkv/internal/rdb"
+	"hyperkv/resp"
 )
 
-// Cluster is a cluster of HyperKV or of Redis as a Target. Leaders may change meanwhile, so keys go in batches, by
-// two steps that can each be repeated: see that none is there with another value, and write those that are missing.
+// Cluster is a cluster of HyperKV or of Redis as a Target. Leaders may change meanwhile, so keys go in batches that can be
+// repeated: a key that is there with the same value is no conflict.
 type Cluster struct {
 	routes
-	replace bool
-	left    []Left
+	sameIndex func(rdb.Index, resp.Value) bool
+	left      []Left
 	// flushed and unflushed are as in a Server.
 	flushed   bool
 	unflushed error
@@ -26,8 +27,6 @@ type Cluster struct {
 type entry struct {
 	key rdb.Key
 	raw []byte
-	// exists says that the cluster has the key already.
-	exists bool
 }
 
 // A batch has so many keys, or about so many bytes, of one database.
@@ -38,7 +37,7 @@ const (
 
 // NewCluster writes to the cluster of a server. Close it when done.
 func NewCluster(ctx context.Context, s *Survey, o ServerOptions) (*Cluster, error) {
-	t := &Cluster{routes: routes{ctx: ctx, first: s.address, servers: map[string]*Server{}}, replace: o.Replace, names: map[string]bool{}}
+	t := &Cluster{routes: routes{ctx: ctx, first: s.address, replace: o.Replace, servers: map[string]*Server{}}, sameIndex: o.SameIndex, names: map[string]bool{}}
 	t.direct = t.reachesAll(s)
 	if t.adopt(s); !o.Flush {
 		return t, nil
@@ -71,16 +70,12 @@ func (t *Cluster) Key(k *rdb.Key, raw []byte) error {
 
 // End implements Target. It sends the batch.
 func (t *Cluster) End() (err error) {
-	if t.replace && t.bytes > batchBytes { // find the leader before a key goes in pieces
+	if t.bytes > batchBytes { // find the leader before a key goes in pieces
 		err = t.step(func(s *Server, e *entry) error {
 			return s.send(aboutKey(e.key.Name), encode([]byte("EXISTS"), e.key.Name))
 		})
 	}
-	if !t.replace {
-		err = t.step((*Server).probe)
-	}
 	if err == nil {
-		t.batch = slices.DeleteFunc(t.batch, func(e entry) bool { return e.exists })
 		err = t.step(func(s *Server, e *entry) error { return s.Key(&e.key, e.raw) })
 	}
 	t.batch, t.bytes = nil, 0

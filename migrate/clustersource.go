@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,23 @@ func (s *Survey) Source(ctx context.Context, like Sync) (Source, error) {
 	}
 	c := &redisCluster{like, s.primaries()}
 	return c, c.check(ctx)
+}
+
+// Whole is Look and Source, for a reader that must get each key once. A user who may only SYNC cannot ask whether a node is one of a
+// HyperKV, which sends all keys of its cluster. Then the snapshot has to show that.
+func (s Sync) Whole(ctx context.Context) (Source, error) {
+	survey, err := Look(ctx, s.Address)
+	switch {
+	case replyCode(err) == "NOPERM":
+		s.unlessOwn = err
+	case err != nil:
+		return nil, err
+	case survey.silent && (survey.Clustered() || survey.doubt != nil):
+		s.unlessOwn = errors.New("it refuses INFO")
+	default:
+		return survey.Source(ctx, s)
+	}
+	return s, nil
 }
 
 // A redisCluster is its primaries as a Source, one after the other.

@@ -191,7 +191,9 @@ func (c *commander) Module(m *rdb.ModuleReader) error {
 		return cmp.Or(m.Err(), err)
 	}
 	w := rdb.NewPlainWriter(versionUsual)
-	w.Raw(c.form, c.raw)
+	if err := w.Value(c.form, c.raw); err != nil {
+		return err
+	}
 	return c.command("RESTORE", c.key, []byte("0"), w.Payload())
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"hyperkv/internal/rdb"
+	"hyperkv/resp"
 )
 
 // An IndexTarget is a Target that also takes the definitions of search indexes and dictionaries. A server that refuses a definition goes on without
@@ -52,7 +53,7 @@ func (t *JSON) Index(x rdb.Index) error {
 		}
 		l.plain("]")
 	}
-	l.plain(`{"database":`)
+	t.begin(`{"database":`)
 	l.number(int64(x.Database))
 	if groups := x.Words.Groups(); x.IsDictionary() {
 		l.plain(`,"dictionary":`)
@@ -67,13 +68,12 @@ func (t *JSON) Index(x rdb.Index) error {
 			list(`,"synonyms":`, len(groups), func(i int) { list("", len(groups[i]), func(j int) { l.text(groups[i][j]) }) })
 		}
 	}
-	l.plain("}\n")
 	return l.err
 }
 
 // Index implements IndexTarget.
 func (s *Server) Index(x rdb.Index) error {
-	refusal, err := s.createIndex(x, s.replace)
+	refusal, err := s.createIndex(x, s.replace, s.sameIndex)
 	if refusal != nil {
 		s.Left = append(s.Left, Left{Index: x.String(), Why: refusal})
 	}
@@ -81,7 +81,7 @@ func (s *Server) Index(x rdb.Index) error {
 }
 
 // createIndex returns the server's first error reply, or an error of the connection.
-func (s *Server) createIndex(x rdb.Index, replace bool) (refusal, err error) {
+func (s *Server) createIndex(x rdb.Index, replace bool, same func(rdb.Index, resp.Value) bool) (refusal, err error) {
 	if x.Database != s.database {
 		v, err := s.ask([]byte("SELECT"), number(int64(x.Database)))
 		if err != nil || v.Err() != nil {
@@ -94,9 +94,15 @@ func (s *Server) createIndex(x rdb.Index, replace bool) (refusal, err error) {
 		return nil, nil
 	}
 	v, err := s.ask(commands[0]...)
-	if err == nil && replace && v.Err() != nil && libraryExists(v.Err()) { // in the same words
+	switch exists := err == nil && v.Err() != nil && libraryExists(v.Err()); { // in the same words
+	case exists && replace:
 		if _, err = s.ask([]byte("FT.DROPINDEX"), []byte(x.Name)); err == nil {
 			v, err = s.ask(commands[0]...)
+		}
+	case exists && same != nil:
+		refusal = resp.Error(string(v.Str)) // the next reply takes the place of this one
+		if v, err = s.ask([]byte("FT.INFO"), []byte(x.Name)); err != nil || !same(x, v) {
+			return refusal, err
 		}
 	}
 	for _, command := range commands[1:] {
@@ -117,7 +123,7 @@ func (t *Cluster) Index(x rdb.Index) error {
 		if err != nil {
 			return err
 		}
-		refusal, err := s.createIndex(x, t.replace)
+		refusal, err := s.createIndex(x, t.replace, t.sameIndex)
 		if refusal != nil && passing(refusal) {
 			return fmt.Errorf("%v: %w", x, refusal)
 		} else if refusal != nil {

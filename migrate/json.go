@@ -40,9 +40,13 @@ import (
 //
 // where tag is "signed", "unsigned", "float", "double" or "text". A float or double that is no finite number is "inf",
 // "-inf" or "nan".
+//
+// Of several records, the first also has "first": true and the last "last": true, so that a reader notices a lost end.
 type JSON struct {
 	out  *bufio.Writer
 	line lineWriter
+	// records have been begun. The last one lacks its closing brace.
+	records int
 }
 
 // NewJSON writes to out.
@@ -58,7 +62,10 @@ var typeNames = map[rdb.Kind]string{
 
 // Key implements Target.
 func (t *JSON) Key(k *rdb.Key, raw []byte) error {
-	value := rdb.RawPayload(k.Type, raw)
+	value, err := rdb.RawPayload(k.Type, raw).Portable()
+	if err != nil {
+		return fmt.Errorf("the key %.64q: %w", k.Name, err)
+	}
 	name, known := typeNames[k.Type.Kind()]
 	if module := value.Module(); module != nil {
 		name = module.Name
@@ -67,7 +74,7 @@ func (t *JSON) Key(k *rdb.Key, raw []byte) error {
 	}
 	l := &t.line
 	l.reset(k.Type)
-	l.plain(`{"database":`)
+	t.begin(`{"database":`)
 	l.number(int64(k.Database))
 	l.plain(`,"key":`)
 	l.text(k.Name)
@@ -89,20 +96,37 @@ func (t *JSON) Key(k *rdb.Key, raw []byte) error {
 		return fmt.Errorf("the key %.64q: %w", k.Name, err)
 	}
 	l.end()
-	l.plain("}\n")
 	return l.err
 }
 
 // Library implements Target.
 func (t *JSON) Library(source []byte) error {
-	t.line.plain(`{"library":`)
+	t.begin(`{"library":`)
 	t.line.text(source)
-	t.line.plain("}\n")
 	return t.line.err
 }
 
+// begin ends the record before, and begins one.
+func (t *JSON) begin(text string) {
+	if t.records == 1 {
+		t.line.plain(`,"first":true`)
+	}
+	if t.records++; t.records > 1 {
+		t.line.plain("}\n")
+	}
+	t.line.plain(text)
+}
+
 // End implements Target.
-func (t *JSON) End() error { return t.out.Flush() }
+func (t *JSON) End() error {
+	if t.records > 1 {
+		t.line.plain(`,"last":true`)
+	}
+	if t.records > 0 {
+		t.line.plain("}\n")
+	}
+	return t.out.Flush()
+}
 
 // lineWriter is the rdb.Visitor that writes a value as JSON.
 type lineWriter struct {

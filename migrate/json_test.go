@@ -97,7 +97,7 @@ func TestJSONForms(t *testing.T) {
 	if err := j.Key(&rdb.Key{Name: []byte("k"), Idle: -1, Frequency: 200}, []byte("\x01v")); err != nil {
 		t.Fatal(err)
 	}
-	if err := j.End(); err != nil || out.String() != `{"library":"#!lua name=lib\n"}`+"\n"+`{"database":0,"key":"k","type":"string","frequency":200,"value":"v"}`+"\n" {
+	if err := j.End(); err != nil || out.String() != `{"library":"#!lua name=lib\n","first":true}`+"\n"+`{"database":0,"key":"k","type":"string","frequency":200,"value":"v","last":true}`+"\n" {
 		t.Errorf("%s %v", &out, err)
 	}
 	if err := (keys{names: []string{"k"}, form: rdb.TypeList, raw: "\x02\x01a"}).Copy(context.Background(), NewJSON(&out)); err == nil || !strings.Contains(err.Error(), `"k"`) {

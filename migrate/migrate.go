@@ -28,16 +28,16 @@ type Target interface {
 // CopyRDB shows an RDB file to t; nothing may stand behind it. note, if it is set, is told of what
 // the file has that nobody here can read, and that is left out.
 func CopyRDB(ctx context.Context, src io.Reader, t Target, note func(what string)) error {
-	return copyRDB(ctx, src, t, note, nil)
+	return RDB{Note: note}.copyFrom(ctx, src, t)
 }
 
-// copyRDB is CopyRDB with an rdb.Body.Unsupported.
-func copyRDB(ctx context.Context, src io.Reader, t Target, note func(what string), unsupported func(*rdb.Key, string)) error {
+// copyFrom reads src in the place of the file.
+func (s RDB) copyFrom(ctx context.Context, src io.Reader, t Target) error {
 	f, err := rdb.OpenFile(src)
 	if err != nil {
 		return err
 	}
-	f.PassedOver, f.Unsupported = note, unsupported
+	f.PassedOver, f.Lacks, f.Unsupported = s.Note, s.Lacks, s.Unsupported
 	return copyFile(ctx, f, t)
 }
 

@@ -17,6 +17,8 @@ type RDB struct {
 	Wrap func(io.Reader) io.Reader
 	// Note, if set, is told what is left out (see CopyRDB).
 	Note func(what string)
+	// Lacks, if set, is told in the place of Note what the file says that its writer has left out.
+	Lacks func(what string)
 	// Unsupported, if set, is told of each array and module value, which is then skipped. Otherwise such a value is an error.
 	Unsupported func(k *rdb.Key, what string)
 }
@@ -32,7 +34,7 @@ func (s RDB) Copy(ctx context.Context, t Target) error {
 	if s.Wrap != nil {
 		src = s.Wrap(src)
 	}
-	if err := copyRDB(ctx, src, t, s.Note, s.Unsupported); err != nil {
+	if err := s.copyFrom(ctx, src, t); err != nil {
 		return fmt.Errorf("%s: %w", s.Path, err)
 	}
 	return nil

@@ -2,14 +2,16 @@ package migrate
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 
+	"hyperkv/internal/aof"
 	"hyperkv/internal/rdb"
 )
 
 // RESP is a Target that writes the commands which make the dataset on an empty server, as
-// redis-cli --pipe sends them.
+// redis-cli --pipe sends them. They stand between two ECHO commands, so that a reader notices a lost end.
 type RESP struct {
 	out      *bufio.Writer
 	commands commander
@@ -20,6 +22,7 @@ type RESP struct {
 func NewRESP(out io.Writer) *RESP {
 	t := &RESP{out: bufio.NewWriterSize(out, writeBytes), database: -1}
 	t.commands.emit = t.write
+	_ = t.write(encode([]byte("ECHO"), []byte(aof.ExportBegins))) // into the buffer
 	return t
 }
 
@@ -48,4 +51,6 @@ func (t *RESP) Library(source []byte) error {
 }
 
 // End implements Target.
-func (t *RESP) End() error { return t.out.Flush() }
+func (t *RESP) End() error {
+	return cmp.Or(t.write(encode([]byte("ECHO"), []byte(aof.ExportEnds))), t.out.Flush())
+}

@@ -17,6 +17,7 @@ import (
 // routes are the connections to a cluster. Where the addresses that nodes announce are out of reach, as behind a
 // forwarded port, all keys go to one node unless that answers MOVED. They belong to one goroutine.
 type routes struct {
+	replace bool // as in ServerOptions
 	ctx     context.Context
 	first   Address
 	survey  *Survey            // the last
@@ -79,7 +80,7 @@ func (r *routes) hostOf(key []byte) string {
 
 func (r *routes) server(host string) (*Server, error) {
 	if r.servers[host] == nil {
-		s, err := NewServer(r.ctx, r.first.at(host), ServerOptions{Replace: true})
+		s, err := NewServer(r.ctx, r.first.at(host), ServerOptions{Replace: r.replace})
 		if err != nil {
 			return nil, lostError{err}
 		}

@@ -24,16 +24,17 @@ type Server struct {
 	// Unflushed is why the server has kept its libraries in spite of Flush; nil as a rule.
 	Unflushed error
 
-	conn    *client.Conn
-	out     *bufio.Writer // to conn
-	longest int           // value for RESTORE
-	replace bool
-	flushed bool // libraries that have stayed all the same are replaced
-	own     bool // it is a HyperKV
-	newest  int  // RDB version that it reads
-	writer  *rdb.Writer
-	command commander
-	options [][]byte
+	conn      *client.Conn
+	out       *bufio.Writer // to conn
+	longest   int           // value for RESTORE
+	replace   bool
+	sameIndex func(rdb.Index, resp.Value) bool
+	flushed   bool // libraries that have stayed all the same are replaced
+	own       bool // it is a HyperKV
+	newest    int  // RDB version that it reads
+	writer    *rdb.Writer
+	command   commander
+	options   [][]byte
 	// piecemeal says that a key has gone as commands since the last End that has succeeded.
 	piecemeal bool
 	// mayLimitRate and limitsConnections report whether some tenant of the server has maxops, or maxclients.
@@ -63,7 +64,6 @@ type Left struct {
 type pending struct {
 	library   bool                        // it is not about a key, but the library that key names
 	restore   bool                        // it is a RESTORE
-	probed    *entry                      // it is the EXISTS of this entry
 	identical func(reply resp.Value) bool // it compares an existing key
 	database  int
 	key       string
@@ -86,15 +86,17 @@ const (
 	unsentBytesMax = 64 << 10
 	// lastWords is how long to wait for what a server says that has closed the connection.
 	lastWords = time.Second
-	// restoreBytesMax is how long a value may be for RESTORE; servers refuse arguments of
+	// RestoreBytesMax is how long a value may be for RESTORE; servers refuse arguments of
 	// 512 MiB, and hold all of one in memory.
-	restoreBytesMax = 64 << 20
+	RestoreBytesMax = 64 << 20
 )
 
 // ServerOptions say how a server is written to.
 type ServerOptions struct {
 	Replace bool // keys that are there already
 	Flush   bool // delete its keys and libraries before
+	// SameIndex, if set, reports whether the server's reply to FT.INFO shows a definition. Such an index is not Left.
+	SameIndex func(x rdb.Index, info resp.Value) bool
 }
 
 // NewServer connects to a server. Close it when done.
@@ -103,7 +105,7 @@ func NewServer(ctx context.Context, a Address, o ServerOptions) (*Server, error)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{conn: conn, longest: restoreBytesMax, replace: o.Replace, newest: versionUsual, pending: make(chan pending, pendingMax), failed: make(chan struct{})}
+	s := &Server{conn: conn, longest: RestoreBytesMax, replace: o.Replace, sameIndex: o.SameIndex, newest: versionUsual, pending: make(chan pending, pendingMax), failed: make(chan struct{})}
 	s.out = bufio.NewWriterSize(conn, writeBytes)
 	if err := s.begin(); err != nil {
 		conn.Close()
@@ -260,11 +262,6 @@ func (s *Server) judge(p pending, v resp.Value) {
 		s.noteRefusedRestore(p.command)
 	case err != nil:
 		s.refused(p, err)
-	case p.probed != nil:
-		e := p.probed
-		if e.exists = v.Int != 0; e.exists {
-			s.noteExisting(e.key.Name, e.key.Deadline, rdb.RawPayload(e.key.Type, e.raw))
-		}
 	}
 }
 
@@ -390,17 +387,6 @@ func (s *Server) selectFor(k *rdb.Key) error {
 		s.database = k.Database
 	}
 	return nil
-}
-
-// probe sets e.exists by the next End, and makes it an error that the key is there with another value.
-func (s *Server) probe(e *entry) error {
-	k := &e.key
-	if err := s.selectFor(k); err != nil {
-		return err
-	}
-	p := aboutKey(k.Name)
-	p.probed = e
-	return s.send(p, encode([]byte("EXISTS"), k.Name))
 }
 
 // Key implements Target.

@@ -19,6 +19,7 @@ import (
 type Survey struct {
 	address Address
 	runID   string
+	silent  bool     // it has refused INFO
 	own     bool     // it is a HyperKV
 	annexes bool     // see KeepsStreamAnnexes
 	members []member // none for a single server
@@ -56,7 +57,7 @@ func (s *Survey) ask(c *client.Conn) error {
 		return fmt.Errorf("INFO: %w", err)
 	}
 	s.runID, s.own = field(info.Text(), "run_id"), field(info.Text(), "server_name") == "hyperkv"
-	s.annexes = keepsAnnexes(info.Text())
+	s.annexes, s.silent = keepsAnnexes(info.Text()), err != nil
 	mode := cmp.Or(field(info.Text(), "redis_mode"), field(info.Text(), "server_mode"))
 	if mode == "" { // every user may say HELLO
 		hello, _ := c.Do("HELLO", "2")

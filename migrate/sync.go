@@ -23,34 +23,45 @@ type Sync struct {
 	Wrap func(src io.Reader, size int64) io.Reader
 	// Note, if set, is told what is left out (see CopyRDB).
 	Note func(what string)
+	// Lacks, if set, is told in the place of Note what the server says that it has left out.
+	Lacks func(what string)
 	// Unsupported, if set, is told of each array and module value, which is then skipped. Otherwise such a value is an error.
 	Unsupported func(k *rdb.Key, what string)
 	// Native asks a HyperKV also for what no Redis knows, such as the TTLs of set members. Other servers ignore it.
 	Native bool
+
+	// unlessOwn, if set, is why a snapshot may be that of one node of many, unless a HyperKV has sent it.
+	unlessOwn error
 }
 
 // Copy implements Source.
 func (s Sync) Copy(ctx context.Context, t Target) error {
-	return s.stream(ctx, func(src io.Reader) error { return s.copyStream(ctx, src, t, s.Note) })
+	return s.stream(ctx, func(src io.Reader) error { return s.copyStream(ctx, src, t) })
 }
 
-func (s Sync) copyStream(ctx context.Context, src io.Reader, t Target, note func(what string)) error {
+func (s Sync) copyStream(ctx context.Context, src io.Reader, t Target) error {
 	f, err := rdb.OpenFile(src)
 	if err != nil {
 		return err
 	}
-	f.PassedOver, f.Unsupported, f.Native = note, s.Unsupported, s.Native
-	return copyFile(ctx, f, t)
+	f.PassedOver, f.Lacks, f.Unsupported, f.Native = s.Note, s.Lacks, s.Unsupported, s.Native
+	doubt := s.unlessOwn
+	f.Aux = func(name, _ string) error {
+		if name == rdb.AuxSync {
+			doubt = nil
+		}
+		return nil
+	}
+	if err := copyFile(ctx, f, t); err != nil || doubt == nil {
+		return err
+	}
+	return fmt.Errorf("the server may be one node of a Redis Cluster, whose other nodes cannot be found: %w", doubt)
 }
 
 // Save writes the RDB file that the server sends as it is, and looks whether it is whole.
 func (s Sync) Save(ctx context.Context, out io.Writer, t Target) error {
-	note := func(what string) { // what the reader passes over stays in the file, but not what the server has left out
-		if s.Note != nil && what == rdb.AnnexesLeftOut {
-			s.Note(what)
-		}
-	}
-	return s.stream(ctx, func(src io.Reader) error { return s.copyStream(ctx, io.TeeReader(src, out), t, note) })
+	s.Note = nil // what the reader passes over stays in the file
+	return s.stream(ctx, func(src io.Reader) error { return s.copyStream(ctx, io.TeeReader(src, out), t) })
 }
 
 func (s Sync) stream(ctx context.Context, read func(src io.Reader) error) error {

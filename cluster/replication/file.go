@@ -35,7 +35,7 @@ func fileBegin(version int, history string, position int64, database int) []byte
 	aux("redis-ver", "7.0.0")
 	aux("redis-bits", "64")
 	aux("ctime", strconv.FormatInt(time.Now().Unix(), 10))
-	aux("hyperkv-sync", "yes") // so that a start does not take a copy in its directory for the work of a Redis
+	aux(rdb.AuxSync, "yes")
 	aux("repl-stream-db", strconv.Itoa(database))
 	aux("repl-id", history)
 	aux("repl-offset", strconv.FormatInt(position, 10))

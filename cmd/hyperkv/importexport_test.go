@@ -107,7 +107,7 @@ func TestExportOfLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	out, errs, failed := hyperkv(t, "export", log, "--format", "jsonl")
-	if want := `{"library":` + strconv.Quote(library) + "}\n" + `{"database":3,"key":"b","type":"string","expires_at":` + deadline + `,"value":"2"}` + "\n"; failed || out != want {
+	if want := `{"library":` + strconv.Quote(library) + `,"first":true}` + "\n" + `{"database":3,"key":"b","type":"string","expires_at":` + deadline + `,"value":"2","last":true}` + "\n"; failed || out != want {
 		t.Errorf("%s\n%s\nwant\n%s", errs, out, want)
 	}
 	out, errs, failed = hyperkv(t, "export", log, "--format", "resp")

@@ -11,7 +11,7 @@ import (
 // addReadFlags adds the flags that import, export and check share: what may be left out of a source.
 func addReadFlags(flags *pflag.FlagSet, o *importexport.ReadOptions) {
 	flags.BoolVar(&o.SkipUnsupported, "skip-unsupported", false,
-		"Leave out arrays, vector sets, module values and unknown AOF commands, and list them. Without this flag they are an error.")
+		"Leave out and list what HyperKV or the destination does not support, such as vector sets or some search indexes. Without this flag it is an error.")
 	flags.Var((*corruptTailFlag)(&o.CorruptTailBytesMax), "aof-load-corrupt-tail-max-size",
 		"Leave out a corrupt end of a Redis AOF if it is smaller than this, such as 4kb.")
 }

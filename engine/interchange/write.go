@@ -40,8 +40,7 @@ const (
 )
 
 // Write writes the dataset of a moment as an RDB file, of the oldest version that has a form
-// for all of it. Clients are served meanwhile. Members of sets become members that stay:
-// the format has no place for their deadlines.
+// for all of it. Clients are served meanwhile.
 func Write(ctx context.Context, e *engine.Engine, out io.Writer, o WriteOptions) (Written, error) {
 	w := &writing{out: out, o: &o}
 	keys, err := snapshot.Take(ctx, e, snapshot.Options{

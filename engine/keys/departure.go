@@ -238,10 +238,12 @@ func (j *journey) take(key []byte) (p *parcel) {
 func (j *journey) pack(c *shard.Call, key []byte) (payload []byte, ok bool) {
 	e := c.DB.Peek(key)
 	w := rdb.NewWriter(nil, dumpVersion)
+	w.Own()
+	w.KeepAnnexes()
 	if j.valkey {
 		w.Fields(rdb.TypeHashValkey)
 	}
-	if !e.Exists() || !values.Write(w, e, c.DB.OpenCollection(key, e), c.Limits(), c.Now, true) {
+	if !e.Exists() || !values.Write(w, e, c.DB.OpenCollection(key, e), c.Limits(), c.Now, false) {
 		return nil, false
 	}
 	return w.Payload(), true

@@ -55,6 +55,7 @@ func dump(c *shard.Call) error {
 	}
 	w := rdb.BorrowWriter(dumpVersion)
 	defer w.Release()
+	w.Own() // a server that cannot keep all of the value refuses the payload
 	w.KeepAnnexes()
 	v := c.DB.OpenCollection(c.Key(), e)
 	if v != nil {
@@ -166,10 +167,10 @@ func inOlderForm(p rdb.Payload) []byte {
 	return w.Payload()
 }
 
-// withoutAnnex is the payload of a stream without its idempotency state and released entries; nil if the value has
-// neither. A replica older than Redis 8.8 refuses the whole payload, and keeps this one, which it gets first.
-func withoutAnnex(p rdb.Payload) []byte {
-	if !p.HasAnnex() {
+// forOlderReplicas is the payload of a stream without its idempotency state and released entries, or of a set without the TTLs of
+// its members; nil for a value that has none of these. A replica that refuses the whole payload keeps this one, which it gets first.
+func forOlderReplicas(p rdb.Payload) []byte {
+	if !p.HasAnnex() && p.Type != rdb.TypeSetMetadata {
 		return nil
 	}
 	w := rdb.NewWriter(nil, dumpVersion)
@@ -258,7 +259,7 @@ func restore(c *shard.Call) error {
 // recordRestore names the effects of a RESTORE that has built its value.
 func recordRestore(c *shard.Call, b *datatype.Builder, payload rdb.Payload, deadline int64, isRelative bool) {
 	key, bytes := c.Args[1], c.Args[3]
-	if plain := withoutAnnex(payload); plain != nil {
+	if plain := forOlderReplicas(payload); plain != nil {
 		c.Effect(wordRestore, key, c.Int(deadline), plain, wordReplace, wordAbsTTL)
 		c.Effect(wordRestore, key, c.Int(deadline), bytes, wordReplace, wordAbsTTL)
 	} else if older := inOlderForm(payload); older != nil {

@@ -10,9 +10,7 @@ import (
 
 // Write writes the value of a key; v is that of a collection, nil for a string. It writes
 // nothing and says so when all of a collection has expired, element by element.
-//
-// Only with native are the deadlines of a set's members written: no Redis would
-// understand that.
+// native is datatype.Writer.Native.
 func Write(w *rdb.Writer, e keyspace.Entry, v *shard.Collection, limits *object.Limits, now int64, native bool) bool {
 	return datatype.Of(e.Type()).Save(datatype.Writer{Writer: w, Native: native}, datatype.ValueOf(e, v, limits, now))
 }

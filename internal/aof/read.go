@@ -86,6 +86,8 @@ func (l *Log) Read(ctx context.Context, o Options, v Visitor) (*Cut, error) {
 		case cut == nil:
 		case cut.Corruption != nil && i < len(l.Files)-1:
 			return nil, cut.Corruption
+		case cut.Corruption != nil && cut.Left >= o.CorruptTailBytesMax && cut.Corruption.Err == errLostEnd:
+			return nil, fmt.Errorf("%w: --aof-load-corrupt-tail-max-size %d accepts the file up to there", cut.Corruption, cut.Left+1)
 		case cut.Corruption != nil && cut.Left >= o.CorruptTailBytesMax:
 			cut.Corruption.Err = fmt.Errorf("%w; an aof-load-corrupt-tail-max-size above %d leaves out the last %[2]d bytes", cut.Corruption.Err, cut.Left)
 			return nil, cut.Corruption
@@ -124,6 +126,9 @@ func readFile(ctx context.Context, f File, o Options, v Visitor) (*Cut, error) {
 	for ctx.Err() == nil {
 		err := r.next(&u.words)
 		switch {
+		case (err == io.EOF || err == io.ErrUnexpectedEOF) && u.openExports > 0:
+			lost := &Error{f.Path, r.at, errLostEnd}
+			return &Cut{File: f.Path, Offset: done, Left: r.at - done, Transaction: u.open, Corruption: lost}, nil
 		case err == io.EOF && !u.open:
 			return nil, nil
 		case err == io.EOF || err == io.ErrUnexpectedEOF:
@@ -136,6 +141,7 @@ func readFile(ctx context.Context, f File, o Options, v Visitor) (*Cut, error) {
 			}
 			return &Cut{File: f.Path, Offset: done, Left: info.Size() - done, Transaction: u.open, Corruption: corruption}, nil
 		}
+		u.noteMark()
 		if err := u.add(r.begin); err != nil {
 			return nil, err
 		}
@@ -172,6 +178,8 @@ type unit struct {
 	v     Visitor
 	words words
 	open  bool // in a transaction
+	// openExports have begun and not ended: see ExportBegins.
+	openExports int
 
 	database int // selected by what was shown
 	inside   int // by what was collected

@@ -58,6 +58,8 @@ type Body struct {
 	// PassedOver is told, once for each, what there is that nobody here can read, and that is
 	// left out: that of modules, but for values.
 	PassedOver func(what string)
+	// Lacks, if set, is told in the place of PassedOver what the file says that its writer has left out.
+	Lacks func(what string)
 	// Unsupported is told of each array and each value of an unregistered module type, which Next then skips.
 	// Without it, such a value is an error of ErrUnsupported, as is any value of an unknown type.
 	Unsupported func(k *Key, what string)
@@ -67,6 +69,8 @@ type Body struct {
 	ended  bool
 	passed map[string]bool // what PassedOver was told of
 	valkey bool            // types have the numbers of Valkey
+	// memberTTLsEnd is where the field auxMemberTTLs ends if the last key was in one, and else 0.
+	memberTTLsEnd int64
 }
 
 // NewBodyReader reads a Body that ends with its source, and has no opcode for that.
@@ -77,6 +81,11 @@ func NewBodyReader(src io.Reader) *Reader {
 // Next reads up to the next value, which the caller reads with Value; nil at the end.
 // The body of a file ends with an opcode; that of bytes also with them.
 func (b *Body) Next() (*Key, error) {
+	if b.memberTTLsEnd != 0 {
+		if err := b.skipSecondForm(); err != nil {
+			return nil, err
+		}
+	}
 	k := &b.key
 	k.Deadline, k.Idle, k.Frequency = 0, -1, -1
 	for {
@@ -177,18 +186,21 @@ func (b *Body) beside(op byte) error {
 		if err != nil {
 			return err
 		}
+		if string(name) == auxMemberTTLs {
+			return b.enterMemberTTLs()
+		}
 		value, err := b.Text()
 		if err == nil && string(name) == auxIndex {
 			return b.showIndex(ParseIndex(value))
 		}
 		if err == nil && string(name) == AuxDiverged {
-			b.pass(fmt.Sprintf("writes that the source, a diverged replica, could not apply (%.300q)", value))
+			b.lack(fmt.Sprintf("writes that the source, a diverged replica, could not apply (%.300q)", value))
 		}
 		if err == nil && string(name) == AuxMissingSlots {
-			b.pass(fmt.Sprintf("the keys of slots %.300q, of which the source had no replica", value))
+			b.lack(fmt.Sprintf("the keys of slots %.300q, of which the source had no replica", value))
 		}
 		if err == nil && string(name) == auxAnnexesLeftOut {
-			b.pass(AnnexesLeftOut)
+			b.lack(AnnexesLeftOut)
 		}
 		if err != nil || b.Aux == nil {
 			return err
@@ -246,9 +258,21 @@ func (b *Body) beside(op byte) error {
 	return unsupported("opcode %d at %d", op, b.Offset())
 }
 
+// AuxSync names the field by which a snapshot says that a HyperKV has sent it.
+const AuxSync = "hyperkv-sync"
+
 // AuxDiverged names the field by which a snapshot says that it is of a replica that lacks writes of its primary. The
 // value is the cause.
 const AuxDiverged = "hyperkv-diverged"
+
+// lack tells what the writer has left out.
+func (b *Body) lack(what string) {
+	if b.Lacks != nil {
+		b.Lacks(what)
+	} else {
+		b.pass(what)
+	}
+}
 
 // pass tells what is passed over.
 func (b *Body) pass(what string) {

@@ -114,7 +114,7 @@ func (f *File) Next() (*Key, error) {
 	if err != nil {
 		return nil, f.where(err)
 	}
-	if k != nil && k.Type == TypeSetMetadata && !f.Native {
+	if k != nil && k.Type == TypeSetMetadata && !f.Native && f.memberTTLsEnd == 0 {
 		return nil, unsupported("the key %.64q has a value of the unknown type %d", k.Name, k.Type)
 	}
 	return k, nil

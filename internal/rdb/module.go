@@ -37,6 +37,8 @@ type ModuleType struct {
 	// Content, if set, is Check that also shows the value in parts, which are the same whichever server has written the value. It is
 	// for a type whose items have more than that.
 	Content func(m *ModuleReader, visit func(part []byte)) error
+	// Portable, if set, reads a value and writes it as DUMP would. It is for a type whose items may have marks of HyperKV's own.
+	Portable func(m *ModuleReader, w ModuleWriter) error
 }
 
 const (
@@ -139,6 +141,29 @@ func (p Payload) Module() *ModuleType {
 	}
 	t, _ := moduleAt(p.body)
 	return t
+}
+
+// Portable returns the value without the marks that only HyperKV reads: see ModuleType.Portable.
+func (p Payload) Portable() (Payload, error) {
+	if t := p.Module(); t == nil || t.Portable == nil {
+		return p, nil
+	}
+	w := NewPlainWriter(Version)
+	if err := p.Visit(portableVisitor{w: w}); err != nil {
+		return p, err
+	}
+	return RawPayload(p.Type, w.buf[1:]), nil
+}
+
+type portableVisitor struct {
+	Nothing
+	w *Writer
+}
+
+func (v portableVisitor) Module(m *ModuleReader) error {
+	items := v.w.Module(m.Type)
+	defer items.End()
+	return m.Type.Portable(m, items)
 }
 
 // A ModuleTag says what the next item of a module value is.

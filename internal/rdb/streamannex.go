@@ -156,7 +156,7 @@ func (w *Writer) LeaveOutAnnex() {
 // ignore the field.
 const auxAnnexesLeftOut = "hyperkv-stream-state-left-out"
 
-// AnnexesLeftOut names the loss for users. Body.PassedOver is told this text.
+// AnnexesLeftOut names the loss for users. Body.Lacks is told this text.
 const AnnexesLeftOut = "the idempotent IDs (IDMP, XCFGSET) of streams; released entries (XNACK) go to a consumer with an empty name"
 
 // SayAnnexesLeftOut writes, between two keys, that streams have lost their annexes.

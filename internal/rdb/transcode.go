@@ -8,17 +8,25 @@ import (
 
 // Value writes a value that was read by Body.Raw: as it is, if whoever reads this knows its
 // type, and else in a form that they know. A hash whose fields have deadlines has none
-// before that of version 12, and is written in it. When members of a set expire is left out,
-// and so is the annex of a stream, unless the reader is a HyperKV or KeepAnnexes was called.
-func (w *Writer) Value(t Type, raw []byte) error {
+// before that of version 12, and is written in it. Unless the reader is a HyperKV, the TTLs of a set's members go to
+// MemberTTLs, and the annex of a stream is left out but behind KeepAnnexes.
+func (w *Writer) Value(t Type, raw []byte) (err error) {
+	p := Payload{Type: t, body: raw}
+	if !w.own {
+		if p, err = p.Portable(); err != nil {
+			return err
+		}
+	}
 	if t.Version() <= w.newest && (t != TypeSetMetadata || w.own) {
-		w.Raw(t, raw)
+		w.Raw(t, p.body)
 		return nil
 	}
-	p := Payload{Type: t, body: raw}
 	switch t.Kind() {
 	case Set:
-		return w.transcode(p, &countingVisitor{}, &setVisitor{w: w})
+		if w.named && !w.own && p.HasMemberTTLs() { // which has found the value intact
+			w.MemberTTLs(func(w *Writer) { _ = w.transcode(p, &countingVisitor{}, &setVisitor{w: w, withTTLs: true}) })
+		}
+		return w.transcode(p, &countingVisitor{}, &setVisitor{w: w, withTTLs: w.own})
 	case Hash:
 		return w.transcode(p, &countingVisitor{}, &hashVisitor{w: w})
 	case Stream:
@@ -104,15 +112,16 @@ func (c *countingVisitor) StreamGroup(StreamGroup) error {
 	return nil
 }
 
-// setVisitor leaves out when members expire, but for a HyperKV.
+// setVisitor writes a set, with or without the TTLs of its members.
 type setVisitor struct {
 	Nothing
-	w     *Writer
-	first int64 // of the deadlines that are written, 0 for none
+	w        *Writer
+	withTTLs bool
+	first    int64 // of the deadlines that are written, 0 for none
 }
 
 func (s *setVisitor) begin(c *countingVisitor) {
-	if s.w.own && c.first != 0 {
+	if s.withTTLs && c.first != 0 {
 		s.first = c.first
 		s.w.Type(TypeSetMetadata)
 		s.w.Millis(s.first)

@@ -141,6 +141,9 @@ func (v *Inventory) AddCommand(what string, database int, key []byte) {
 	v.add(what, "call", database, key)
 }
 
+// Add lists something that is neither a key nor a command, once.
+func (v *Inventory) Add(what string) { v.add(what, "", 0, nil) }
+
 func (v *Inventory) add(what, unit string, database int, key []byte) {
 	same := func(k inventoryKind) bool { return k.what == what && k.unit == unit }
 	at := slices.IndexFunc(v.kinds, same)
@@ -168,9 +171,16 @@ func (v *Inventory) add(what, unit string, database int, key []byte) {
 	}
 }
 
+// Clone returns a copy that later calls do not change.
+func (v *Inventory) Clone() Inventory { return Inventory{slices.Clone(v.kinds)} }
+
 // Lines returns one line for each kind, in the order of first appearance.
 func (v *Inventory) Lines() (lines []string) {
 	for _, kind := range v.kinds {
+		if kind.unit == "" {
+			lines = append(lines, kind.what)
+			continue
+		}
 		line := fmt.Sprintf("%s: %d %s", kind.what, kind.count, kind.unit)
 		if kind.count > 1 {
 			line += "s"

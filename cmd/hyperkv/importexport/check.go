@@ -38,14 +38,14 @@ func Check(ctx context.Context, out io.Writer, meter *progress.Meter, path strin
 // CheckWith is Check for an import with options.
 func CheckWith(ctx context.Context, out io.Writer, meter *progress.Meter, path string, o ReadOptions) error {
 	meter.Begin("checking", 0)
-	r := reporter{progress: meter, unsupported: new(rdb.Inventory), note: func(format string, args ...any) {
+	r := reporter{progress: meter, unsupported: new(rdb.Inventory), losses: new(rdb.Inventory), note: func(format string, args ...any) {
 		fmt.Fprintf(out, "%s: note: %s\n", path, fmt.Sprintf(format, args...))
 	}}
 	source, err := o.openSource(path, r)
 	if err != nil {
 		return err
 	}
-	s := newDatasetCheck(r)
+	s := newDatasetCheck(r, true)
 	defer s.close()
 	if err := o.reportUnsupported(r, source.Copy(ctx, r.count(s))); err != nil {
 		return err
@@ -53,7 +53,7 @@ func CheckWith(ctx context.Context, out io.Writer, meter *progress.Meter, path s
 	_, err = fmt.Fprintf(out, "%s: ok, %d keys\n", path, s.keys)
 	if s.annexed > 0 {
 		r.note("streams with producers' idempotent IDs (IDMP) or released entries (XNACK): %d. An import into HyperKV or Redis 8.8 keeps these; "+
-			"an import into another server leaves them out", s.annexed)
+			"an import into another server needs --skip-unsupported", s.annexed)
 	}
 	return err
 }
@@ -64,13 +64,18 @@ type datasetCheck struct {
 	keys  int
 	// annexed counts the streams that have an annex.
 	annexed int
-	note    func(format string, args ...any)
+	// unsupported gets the function libraries and search indexes that HyperKV cannot load. It is nil if they go to another kind of server.
+	unsupported *rdb.Inventory
 	// scratch tries the function libraries and search indexes. The first of them makes it.
 	scratch *engine.Engine
 }
 
-func newDatasetCheck(r reporter) *datasetCheck {
-	return &datasetCheck{check: rdb.NewChecker(), note: r.note}
+func newDatasetCheck(r reporter, forHyperKV bool) *datasetCheck {
+	s := &datasetCheck{check: rdb.NewChecker()}
+	if forHyperKV {
+		s.unsupported = r.unsupported
+	}
+	return s
 }
 
 func (s *datasetCheck) close() {
@@ -91,9 +96,11 @@ func (s *datasetCheck) Key(k *rdb.Key, raw []byte) error {
 	return nil
 }
 
-// Library implements migrate.Target. A library that HyperKV cannot load is no error: an import goes on without it, and
-// another kind of server may load it.
+// Library implements migrate.Target.
 func (s *datasetCheck) Library(source []byte) error {
+	if s.unsupported == nil {
+		return nil
+	}
 	if err := s.makeScratch(); err != nil {
 		return err
 	}
@@ -105,18 +112,21 @@ func (s *datasetCheck) Library(source []byte) error {
 	reply, err := client.Do("FUNCTION", "LOAD", "REPLACE", string(source))
 	if err == nil && reply.Kind == resp.KindError {
 		name, _ := rdb.FunctionName(source)
-		s.note("an import into HyperKV leaves out the function library %.64q: %.300q", name, reply.Text())
+		s.unsupported.Add(fmt.Sprintf("the function library %.64q: %.300q", name, reply.Text()))
 	}
 	return err
 }
 
-// Index implements migrate.IndexTarget. As with a library, an index that HyperKV cannot take is no error.
+// Index implements migrate.IndexTarget.
 func (s *datasetCheck) Index(x rdb.Index) error {
+	if s.unsupported == nil {
+		return nil
+	}
 	if err := s.makeScratch(); err != nil {
 		return err
 	}
 	if err := interchange.AddIndex(s.scratch, x); err != nil {
-		s.note("an import into HyperKV leaves out %.400v", err)
+		s.unsupported.Add(fmt.Sprintf("%.400v", err))
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"hyperkv/engine/durable"
 	"hyperkv/engine/interchange"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/rdb"
 	"hyperkv/migrate"
 )
 
@@ -33,7 +34,7 @@ func (s *datadirSource) writeRDB(ctx context.Context, out io.Writer) error {
 		w, err := interchange.Write(ctx, e, out, interchange.WriteOptions{Compress: true})
 		s.r.progress.AddKeys(int64(w.Keys))
 		if w.AnnexesLeftOut {
-			s.r.annexesLeftOut()
+			s.r.losses.Add(rdb.AnnexesLeftOut)
 		}
 		return err
 	})

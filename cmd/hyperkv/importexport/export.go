@@ -48,20 +48,22 @@ func Export(ctx context.Context, o ExportOptions) error {
 		}
 	}()
 	var source migrate.Source
+	var err error
 	if o.From.Host != "" {
-		source = newServerSource(o.From, o.Format == "jsonl", r)
+		source, err = openServer(ctx, o.From, r)
 	} else {
-		var err error
-		if source, err = o.openSource(o.Path, r); err != nil {
-			return err
-		}
+		source, err = o.openSource(o.Path, r)
+	}
+	if err != nil {
+		return err
 	}
 	if err := raiseStake(o.stake(), source); err != nil {
 		return err
 	}
-	err := writeWhole(o.Output, o.Stdout, func(out io.Writer) error {
+	err = writeWhole(o.Output, o.Stdout, func(out io.Writer) error {
 		indexes := &spotter{Writer: out, mark: []byte(rdb.IndexMark)}
-		spotters, first := map[*rdb.ModuleType]*spotter{}, indexes
+		memberTTLs := &spotter{Writer: indexes, mark: []byte(rdb.MemberTTLsMark)}
+		spotters, first := map[*rdb.ModuleType]*spotter{}, memberTTLs
 		for _, t := range rdb.Modules() {
 			first = &spotter{Writer: first, mark: markOf(t)}
 			spotters[t] = first
@@ -69,6 +71,9 @@ func Export(ctx context.Context, o ExportOptions) error {
 		err := o.reportUnsupported(r, o.export(ctx, source, first, r))
 		if err == nil && indexes.spotted {
 			r.note("the data has search indexes, which only HyperKV reads from this file: Redis and Valkey leave them out; --format resp has their FT.CREATE commands")
+		}
+		if err == nil && memberTTLs.spotted {
+			r.note("the data has set members with TTLs, which only HyperKV reads from this file: in Redis and Valkey these members never expire")
 		}
 		noted := map[string]bool{} // a data type may have several module types
 		for _, t := range rdb.Modules() {
@@ -108,7 +113,7 @@ func (o *ExportOptions) export(ctx context.Context, source migrate.Source, out i
 	default:
 		return fmt.Errorf("the format %q is unknown", o.Format)
 	}
-	t = r.count(r.withoutAnnexes(t))
+	t = r.count(r.countLosses(t, formats[o.Format]))
 	leftOut := map[string]int{}
 	if filters {
 		t = &modulelessTarget{Target: t, options: o, leftOut: leftOut}

@@ -1,6 +1,7 @@
 package importexport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -94,10 +95,7 @@ func Import(ctx context.Context, o ImportOptions) error {
 	if why := server.Unflushed(); why != nil {
 		r.note("the libraries of functions were not deleted: %s answers FUNCTION FLUSH with %q", o.To.Host, why)
 	}
-	target := r.count(server)
-	if !to.KeepsStreamAnnexes() {
-		target = r.withoutAnnexes(target)
-	}
+	target := r.count(r.countLosses(server, capacityOf(to)))
 	for _, s := range sources {
 		if err = s.Copy(ctx, target); err != nil {
 			break
@@ -121,11 +119,11 @@ func Import(ctx context.Context, o ImportOptions) error {
 		}
 	}
 	for _, left := range server.Left() {
-		if left.Index != "" {
-			r.note("%s was left out: %s answers %q", left.Index, o.To.Host, left.Why)
-			continue
-		}
-		r.note("the library of functions %q was left out: %s answers %q", left.Library, o.To.Host, left.Why)
+		what := cmp.Or(left.Index, fmt.Sprintf("the function library %q", left.Library))
+		r.losses.Add(fmt.Sprintf("%s: %s answers %q", what, o.To.Host, left.Why))
+	}
+	if err := o.reportUnsupported(r, nil); err != nil {
+		return fmt.Errorf("%w; everything else was imported", err)
 	}
 	done = true
 	return partialError(sources...)
@@ -140,7 +138,7 @@ type destination interface {
 }
 
 func (o *ImportOptions) connect(ctx context.Context, to *migrate.Survey) (destination, error) {
-	how := migrate.ServerOptions{Replace: o.Replace, Flush: o.Flush}
+	how := migrate.ServerOptions{Replace: o.Replace, Flush: o.Flush, SameIndex: isSameIndex}
 	if to.Clustered() {
 		return migrate.NewCluster(ctx, to, how)
 	}
@@ -155,7 +153,7 @@ func (o *ImportOptions) openServer(ctx context.Context, to *migrate.Survey, r re
 	if from.Same(to) {
 		return nil, errors.New("--from and --to are the same server or cluster")
 	}
-	return from.Source(ctx, newServerSource(o.From, to.IsHyperKV(), r).Sync)
+	return from.Source(ctx, newServerSource(o.From, r).Sync)
 }
 
 // open finds out what the paths are, before anything is done. Of a redis.conf the settings are

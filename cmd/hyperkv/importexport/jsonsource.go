@@ -42,6 +42,9 @@ type jsonRecord struct {
 	Synonyms   [][]jsonText    `json:"synonyms"`
 	Dictionary *jsonText       `json:"dictionary"`
 	Words      []jsonText      `json:"words"`
+	// First and Last mark the ends of an export. Either promises the other.
+	First bool `json:"first"`
+	Last  bool `json:"last"`
 }
 
 // jsonHeadBytes is how far firstMark looks.
@@ -92,7 +95,7 @@ func (s *jsonSource) Copy(ctx context.Context, t migrate.Target) error {
 		line := lines.lineAt(decoder.InputOffset())
 		var text json.RawMessage
 		if err := decoder.Decode(&text); err == io.EOF {
-			return s.checkEnd(file, records)
+			return s.checkEnd(file, records, encoder.openExports)
 		} else if err != nil {
 			return fmt.Errorf("%s:%d: the record is no JSON: %w", s.path, line, err)
 		}
@@ -108,7 +111,14 @@ func (s *jsonSource) Copy(ctx context.Context, t migrate.Target) error {
 }
 
 // checkEnd is called at the end of the file.
-func (s *jsonSource) checkEnd(file *os.File, records int) error {
+func (s *jsonSource) checkEnd(file *os.File, records, openExports int) error {
+	if openExports != 0 {
+		lost, mark := "end", "first"
+		if openExports < 0 {
+			lost, mark = "beginning", "last"
+		}
+		return fmt.Errorf("%s is an export that has lost its %s. If records were removed on purpose, also remove the member %q from the record that has it", s.path, lost, mark)
+	}
 	if info, err := file.Stat(); err == nil && info.Size() != s.size && s.stake != nothingAtStake {
 		return fmt.Errorf("%s has changed while it was read", s.path)
 	}
@@ -118,17 +128,9 @@ func (s *jsonSource) checkEnd(file *os.File, records int) error {
 	return nil
 }
 
-// writeRDB implements rdbWriter: the file is read twice, because the version comes first.
+// writeRDB implements rdbWriter.
 func (s *jsonSource) writeRDB(ctx context.Context, out io.Writer) error {
-	version, err := migrate.Version(ctx, s)
-	if err != nil {
-		return err
-	}
-	t := newRDBFile(out, version)
-	if err := s.Copy(ctx, s.r.count(t)); err != nil {
-		return err
-	}
-	return t.End()
+	return writeReadingTwice(ctx, s, out, s.r)
 }
 
 // databaseMax is the highest number that a database of any server can have.
@@ -140,9 +142,16 @@ func (e *valueEncoder) encodeRecord(text []byte) (hand func(migrate.Target) erro
 		return nil, errors.New(`the record is not UTF-8: save the file as UTF-8, and write other bytes as {"base64": string}`)
 	}
 	var r jsonRecord
-	switch err := decodeStrictly(text, &r); {
-	case err != nil:
+	if err := decodeStrictly(text, &r); err != nil {
 		return nil, err
+	}
+	if r.First {
+		e.openExports++
+	}
+	if r.Last {
+		e.openExports--
+	}
+	switch {
 	case r.Dictionary != nil || r.Words != nil:
 		return r.handDictionary()
 	case r.Index != nil || r.Arguments != nil || r.Aliases != nil || r.Synonyms != nil:

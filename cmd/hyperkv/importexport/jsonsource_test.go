@@ -20,7 +20,7 @@ import (
 )
 
 // exportedRecords are as export writes them.
-const exportedRecords = `{"library":"#!lua name=lib\nredis.register_function('f', function() return 1 end)"}
+const exportedRecords = `{"library":"#!lua name=lib\nredis.register_function('f', function() return 1 end)","first":true}
 {"database":0,"key":"text","type":"string","expires_at":4000000000000,"value":"10 € \"\\\n\u0000😀�"}
 {"database":0,"key":"","type":"string","idle":7,"frequency":9,"value":""}
 {"database":9,"key":{"base64":"/wA="},"type":"string","value":{"base64":"/wA="}}
@@ -31,7 +31,7 @@ const exportedRecords = `{"library":"#!lua name=lib\nredis.register_function('f'
 {"database":9,"key":"hash","type":"hash","value":[["f","v"]]}
 {"database":9,"key":"expiring hash","type":"hash","value":[["f","v"],["g","w",4000000000001],["h","x",4000000000000]]}
 {"database":9,"key":"no entries","type":"stream","value":{"entries":[],"last_id":"7-1","max_deleted_id":"7-1","entries_added":1,"groups":[]}}
-{"database":9,"key":"stream","type":"stream","value":{"entries":[["7-1",["f","v"]],["8-0",["g","w","h","x"]]],"last_id":"9-0","max_deleted_id":"9-0","entries_added":3,"groups":[{"name":"g","last_id":"8-0","entries_read":2,"consumers":[{"name":"idle","seen_at":5},{"name":"worker","seen_at":6,"active_at":6}],"pending":[["7-1",1,6,2],["8-0",1,6,1]]}]}}
+{"database":9,"key":"stream","type":"stream","value":{"entries":[["7-1",["f","v"]],["8-0",["g","w","h","x"]]],"last_id":"9-0","max_deleted_id":"9-0","entries_added":3,"groups":[{"name":"g","last_id":"8-0","entries_read":2,"consumers":[{"name":"idle","seen_at":5},{"name":"worker","seen_at":6,"active_at":6}],"pending":[["7-1",1,6,2],["8-0",1,6,1]]}]},"last":true}
 `
 
 func writeRecords(t testing.TB, text string) string {
@@ -93,9 +93,9 @@ func TestJSONReachesAServerAndAnRDBFile(t *testing.T) {
 			t.Errorf("%s: %s", row[0], got)
 		}
 	}
-	// An RDB file for Redis has no TTLs of members, and only one of idle time and frequency.
+	// An RDB file for Redis has only one of idle time and frequency.
 	kept := slices.DeleteFunc(slices.Collect(strings.Lines(exportedRecords)), func(line string) bool {
-		return strings.Contains(line, "expiring set") || strings.Contains(line, "frequency")
+		return strings.Contains(line, "frequency")
 	})
 	file, err := exported(t, writeRecords(t, strings.Join(kept, "")), "rdb")
 	if back, _ := exported(t, writeRecords(t, file), "jsonl"); err != nil || back != strings.Join(kept, "") {

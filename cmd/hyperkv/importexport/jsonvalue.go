@@ -11,6 +11,9 @@ import (
 
 // A valueEncoder turns the values of jsonRecords into those of an RDB file.
 type valueEncoder struct {
+	// openExports is the number of records with "first", less those with "last".
+	openExports int
+
 	w       *rdb.Writer
 	checker *rdb.Checker
 	last    []byte // the last value, whose room is used again

@@ -53,7 +53,7 @@ func (s *logSource) writeRDB(ctx context.Context, out io.Writer) error {
 		w, err := interchange.Write(ctx, e, out, interchange.WriteOptions{Compress: true, Functions: done.Libraries})
 		s.r.progress.AddKeys(int64(w.Keys))
 		if w.AnnexesLeftOut {
-			s.r.annexesLeftOut()
+			s.r.losses.Add(rdb.AnnexesLeftOut)
 		}
 		return err
 	})
@@ -77,7 +77,7 @@ func (s *logSource) replay(ctx context.Context, untouched func(*rdb.Key, []byte)
 		return err
 	}
 	for _, what := range done.LeftOut {
-		s.r.leftOut(what)
+		s.r.unsupported.Add(what)
 	}
 	if err := s.checkEnd(done); err != nil {
 		return err

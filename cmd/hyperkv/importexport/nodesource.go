@@ -42,7 +42,7 @@ func (s *nodeSource) writeRDB(ctx context.Context, out io.Writer) error {
 			aux = append(aux, [2]string{rdb.AuxMissingSlots, n.Gaps.Missing})
 		}
 		t := newRDBFile(out, version, aux...)
-		if err := n.Copy(ctx, measuredTarget{s.r.count(s.r.withoutAnnexes(t)), s.r.progress}); err != nil {
+		if err := n.Copy(ctx, measuredTarget{s.r.count(s.r.countLosses(t, formats["rdb"])), s.r.progress}); err != nil {
 			return err
 		}
 		return t.End()

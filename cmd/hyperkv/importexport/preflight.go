@@ -17,9 +17,9 @@ import (
 // where the first did not, and since that server may be a replica of the one that is flushed.
 func (o *ImportOptions) preflight(ctx context.Context, to *migrate.Survey, sources []migrate.Source, r reporter) (checked []migrate.Source, done func(), err error) {
 	r.progress.Begin("checking the source", 0)
-	values := newDatasetCheck(r)
+	values := newDatasetCheck(r, to.IsHyperKV())
 	defer values.close()
-	check := &databaseCheck{Target: r.count(values), bytes: map[int]int64{}, nowMillis: time.Now().UnixMilli()}
+	check := &databaseCheck{Target: r.count(r.countLosses(values, capacityOf(to))), bytes: map[int]int64{}, nowMillis: time.Now().UnixMilli()}
 	if _, isJSON := sources[0].(*jsonSource); o.Flush && !o.Replace && (isJSON || len(sources) > 1) {
 		check.seen = map[fingerprint.Sum]uint64{}
 	}

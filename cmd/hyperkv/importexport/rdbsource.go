@@ -20,17 +20,21 @@ func (s *rdbFileSource) Copy(ctx context.Context, t migrate.Target) error {
 	return s.file.Copy(ctx, t)
 }
 
-// writeRDB implements rdbWriter: the file is read twice, because the version comes first.
+// writeRDB implements rdbWriter.
 func (s *rdbFileSource) writeRDB(ctx context.Context, out io.Writer) error {
-	s.r.progress.Expect(s.size)
-	first := s.file
-	first.Unsupported = ignoreUnsupported
-	version, err := migrate.Version(ctx, first)
+	return writeReadingTwice(ctx, s, out, s.r)
+}
+
+// writeReadingTwice writes an RDB file, whose version comes first and depends on all values.
+func writeReadingTwice(ctx context.Context, s migrate.Source, out io.Writer, r reporter) error {
+	before := r.unsupported.Clone()
+	version, err := migrate.Version(ctx, s)
 	if err != nil {
 		return err
 	}
+	*r.unsupported = before // the second reading counts again
 	t := newRDBFile(out, version)
-	if err := s.Copy(ctx, s.r.count(s.r.withoutAnnexes(t))); err != nil {
+	if err := s.Copy(ctx, r.count(r.countLosses(t, formats["rdb"]))); err != nil {
 		return err
 	}
 	return t.End()

@@ -212,7 +212,7 @@ func isDump(in *records.Input) bool {
 
 // exportMembers are the names in a jsonRecord.
 var exportMembers = []string{"database", "key", "type", "expires_at", "idle", "frequency", "value", "library", "index", "arguments", "aliases",
-	"synonyms", "dictionary", "words"}
+	"synonyms", "dictionary", "words", "first", "last"}
 
 // isExport reports whether the first object of an input has the members of a jsonRecord. If it only has no others, or there is no
 // such object, the answer is inDoubt.

@@ -16,8 +16,8 @@ import (
 type reporter struct {
 	progress *progress.Meter
 	note     func(format string, args ...any) // what the user should know
-	// unsupported collects what the sources skip, for ReadOptions.reportUnsupported.
-	unsupported *rdb.Inventory
+	// For ReadOptions.reportUnsupported, unsupported collects what HyperKV cannot read, and losses what the destination cannot take.
+	unsupported, losses *rdb.Inventory
 }
 
 // newReporter shows the progress of a step and notes on messages, until it is stopped.
@@ -25,7 +25,7 @@ func newReporter(messages io.Writer, step string) reporter {
 	meter := progress.Start(messages)
 	meter.Begin(step, 0)
 	var said sync.Map // a source that is read twice has the same notes twice
-	return reporter{progress: meter, unsupported: new(rdb.Inventory), note: func(format string, args ...any) {
+	return reporter{progress: meter, unsupported: new(rdb.Inventory), losses: new(rdb.Inventory), note: func(format string, args ...any) {
 		text := fmt.Sprintf(format, args...)
 		if _, again := said.LoadOrStore(text, true); !again {
 			fmt.Fprintln(meter.Beside(messages), "note: "+text)
@@ -33,8 +33,11 @@ func newReporter(messages io.Writer, step string) reporter {
 	}}
 }
 
-// leftOut says that something cannot be read by anybody here, and does not come along.
+// leftOut says that something does not come along, as the user has allowed.
 func (r reporter) leftOut(what string) { r.note("left out: %s", what) }
+
+// sourceLacks passes on what a source says that it lacks.
+func (r reporter) sourceLacks(what string) { r.note("left out by the writer of the source: %s", what) }
 
 // stop ends the showing, and says what there was in all.
 func (r reporter) stop() string {

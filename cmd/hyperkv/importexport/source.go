@@ -57,7 +57,7 @@ func openSource(path string, r reporter) (migrate.Source, error) {
 		if log {
 			return openLog(path, true, r)
 		}
-		return &rdbFileSource{migrate.RDB{Path: path, Wrap: r.progress.Reader, Note: r.leftOut, Unsupported: r.unsupported.AddKey}, info.Size(), r}, nil
+		return &rdbFileSource{migrate.RDB{Path: path, Wrap: r.progress.Reader, Note: r.unsupported.Add, Lacks: r.sourceLacks, Unsupported: r.unsupported.AddKey}, info.Size(), r}, nil
 	case bytes.HasPrefix(start, []byte("*")) || bytes.HasPrefix(start, []byte("#TS:")) || strings.HasSuffix(path, ".aof"):
 		log, err := aof.Open(path)
 		if err != nil {

@@ -48,7 +48,7 @@ func spoolError(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("the data of --from is kept in a temporary file, for which TMPDIR needs room (without --flush, --single-pass needs none): %w", err)
+	return fmt.Errorf("the data of --from is kept in a temporary file, for which TMPDIR needs room (an import with --single-pass needs none): %w", err)
 }
 
 func (s *spool) close() { _ = s.file.Close() }

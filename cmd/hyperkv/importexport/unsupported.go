@@ -10,7 +10,7 @@ import (
 
 // ReadOptions say what may be left out of a source.
 type ReadOptions struct {
-	// SkipUnsupported leaves out the keys and AOF commands that HyperKV does not have. Without it they are an error.
+	// SkipUnsupported leaves out what HyperKV cannot read, and what the destination cannot take. Without it either is an error.
 	SkipUnsupported bool
 	// CorruptTailBytesMax is how many corrupt bytes may be left out at the end of an AOF.
 	CorruptTailBytesMax int64
@@ -30,21 +30,26 @@ func (o ReadOptions) applyTo(s migrate.Source) migrate.Source {
 	return s
 }
 
-// reportUnsupported ends one reading of the sources, which has returned readErr. It names all unsupported keys and
-// commands of that reading: in notes if they may be left out, and else in the error.
+// reportUnsupported ends one reading of the sources, which has returned readErr. It names all that this reading leaves out: in notes
+// if that is allowed, and else in the error.
 func (o ReadOptions) reportUnsupported(r reporter, readErr error) error {
-	lines := r.unsupported.Lines()
-	*r.unsupported = rdb.Inventory{}
-	if o.SkipUnsupported {
-		for _, line := range lines {
-			r.leftOut(line)
+	text := ""
+	for i, inventory := range []*rdb.Inventory{r.unsupported, r.losses} {
+		lines := inventory.Lines()
+		*inventory = rdb.Inventory{}
+		if o.SkipUnsupported {
+			for _, line := range lines {
+				r.leftOut(line)
+			}
+		} else if len(lines) > 0 {
+			text += "the source has data that " + [...]string{"HyperKV", "the destination"}[i] + " does not support:\n  " + strings.Join(lines, "\n  ") + "\n"
 		}
-	} else if len(lines) > 0 {
-		return errors.Join(errors.New("the source has data that HyperKV does not support:\n  "+strings.Join(lines, "\n  ")+
-			"\n--skip-unsupported leaves this data out"), readErr)
 	}
-	return readErr
+	if text == "" {
+		return readErr
+	}
+	return errors.Join(errors.New(text+"--skip-unsupported leaves this data out"), readErr)
 }
 
-// ignoreUnsupported is the Unsupported of a reading that loses nothing, or that is followed by another reading.
+// ignoreUnsupported is the Unsupported of a reading that loses nothing.
 func ignoreUnsupported(*rdb.Key, string) {}

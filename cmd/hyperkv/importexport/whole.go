@@ -1,7 +1,6 @@
 package importexport
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -12,8 +11,8 @@ import (
 	"hyperkv/migrate"
 )
 
-// An RDB file has an end mark. JSON lines and commands have none, and their readers expect none. So a failed export is known by
-// what it leaves: no record at all, or a part of one.
+// An export has an end mark in every format. JSON lines and commands from elsewhere have none, so a failed copy of those is known
+// only by what it leaves: no record at all, or a part of one.
 
 // A stake is what a tool destroys in favour of its source. The higher the stake, the more the source has to prove.
 type stake int
@@ -73,17 +72,19 @@ func (s stake) reportEmpty(path string, r reporter) error {
 // isRedisAOF reports whether a file of commands has Redis' own name. A crash may leave a part of a command at the end of that file.
 func isRedisAOF(path string) bool { return filepath.Base(path) == "appendonly.aof" }
 
-// An openEndedWriter holds back the end of the last record, so that an export which fails or is killed between two writes ends in
-// the middle of a record.
+// An openEndedWriter holds back the last bytes, so that an export which fails behind its end mark does not look whole.
 type openEndedWriter struct {
 	out  io.Writer
 	held []byte
 }
 
+// heldBytes covers the closing brace of a JSON line.
+const heldBytes = len("}\n")
+
 func (w *openEndedWriter) Write(p []byte) (int, error) {
 	for chunk := range slices.Chunk(p, outputBufferBytes) {
 		w.held = append(w.held, chunk...)
-		open := bytes.TrimSuffix(bytes.TrimSuffix(w.held, []byte("\n")), []byte("}"))
+		open := w.held[:max(len(w.held)-heldBytes, 0)]
 		if _, err := w.out.Write(open); err != nil {
 			return 0, err
 		}

@@ -1,7 +1,6 @@
 package importexport
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -10,6 +9,7 @@ import (
 	"testing"
 
 	"hyperkv/engine/embedded"
+	"hyperkv/internal/aof"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
 	"hyperkv/migrate"
@@ -75,18 +75,44 @@ func TestAFailedExportDestroysNothing(t *testing.T) {
 	testkit.Expect(t, c, "(integer) 0", "DBSIZE")
 }
 
-func TestAnUnfinishedExportEndsInsideARecord(t *testing.T) {
+func TestNoPartOfAnExportIsImported(t *testing.T) {
 	s := familykit.Serve(t, nil, embedded.Families()...)
-	for _, whole := range []string{oneRecord + oneRecord, oneCommand + oneCommand} {
-		var out bytes.Buffer
-		w := &openEndedWriter{out: &out}
-		for i := range len(whole) {
-			if _, _ = w.Write([]byte{whole[i]}); importInto(t, s, writeRecords(t, out.String()), ImportOptions{Flush: true}) == nil {
-				t.Errorf("%q passes for a whole export", &out)
+	c := s.Dial(t)
+	testkit.Must(t, c, "SET", "old", "v")
+	source := writeRecords(t, oneRecord+`{"key":"l","type":"list","value":["a"]}{"key":"s","type":"set","value":["a"]}`)
+	for _, format := range []string{"jsonl", "resp"} {
+		whole, err := exported(t, source, format)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ends := 0
+		for end := range len(whole) - 1 {
+			if end < len("*2\r\n$4\r\nECHO\r\n$21\r\n"+aof.ExportBegins+"\r\n") || whole[end-1] != '\n' && end%7 != 0 {
+				continue
+			}
+			ends++
+			for _, o := range []ImportOptions{{}, {Flush: true}} {
+				if importInto(t, s, writeSource(t, map[string]string{"jsonl": "keys.jsonl", "resp": "appendonly.aof"}[format], whole[:end]), o) == nil {
+					t.Errorf("%q passes for a whole export", whole[:end])
+				}
 			}
 		}
-		if err := w.finish(); err != nil || out.String() != whole {
-			t.Errorf("%q, %v", &out, err)
+		if testkit.Expect(t, c, "1) \"old\"", "KEYS", "*"); ends < 10 {
+			t.Errorf("%d cuts", ends)
+		}
+		if _, err := exported(t, writeRecords(t, whole+whole), "rdb"); err != nil {
+			t.Errorf("two exports in one file: %v", err)
+		}
+	}
+}
+
+// The error is known only when the end mark has been written.
+func TestARefusedExportDoesNotLookWhole(t *testing.T) {
+	source := writeSource(t, "appendonly.aof", commands("SET k "+strings.Repeat("v", 2*outputBufferBytes), "TS.ADD series 1 2"))
+	for format := range formats {
+		out, err := exported(t, source, format)
+		if _, again := exported(t, writeRecords(t, out), "jsonl"); err == nil || again == nil && out != "" {
+			t.Errorf("%s: %v, and then %v", format, err, again)
 		}
 	}
 }

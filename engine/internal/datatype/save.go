@@ -6,7 +6,7 @@ import "hyperkv/internal/rdb"
 type Writer struct {
 	*rdb.Writer
 	// Native reports whether only HyperKV reads the value, so that it may have what no Redis understands, such as the
-	// deadlines of a set's members.
+	// unmerged centroids of a t-digest.
 	Native bool
 	// Pause, if set, may hold up the writing for as long as the value does not change; see Step.
 	Pause func()

@@ -20,20 +20,31 @@ func init() {
 	})
 }
 
-// saveSet leaves out the deadlines of members unless the Writer is Native: the format of Redis 7 has no room for them.
+// saveSet writes the deadlines of members in a form that only HyperKV reads. A file for other readers also gets the set without them.
 func saveSet(w Writer, v Value) bool {
 	var digits [20]byte
 	set := object.SetOf(v.Home, v.Limits, v.Now)
-	switch count, first := set.Len(), v.Home.MemberDeadline(); {
-	case w.Native && first != 0:
-		w.Type(rdb.TypeSetMetadata)
-		w.Millis(first)
-		w.Length(uint64(count))
-		set.EachUntil(func(e object.Element, deadline int64) bool {
-			w.FieldDeadline(first, deadline)
-			w.Text(e.Bytes(digits[:0]))
+	count, first := set.Len(), v.Home.MemberDeadline()
+	if first != 0 && !w.Native { // the members that had deadlines may all have expired
+		first = 0
+		set.EachUntil(func(_ object.Element, deadline int64) bool {
+			if deadline != 0 && (first == 0 || deadline < first) {
+				first = deadline
+			}
 			return w.Step()
 		})
+	}
+	if first != 0 {
+		withDeadlines := func(to *rdb.Writer) {
+			saveSetWithDeadlines(Writer{Writer: to, Pause: w.Pause}, v, count, first)
+		}
+		if w.Native || w.IsOwn() {
+			withDeadlines(w.Writer)
+			return true
+		}
+		w.MemberTTLs(withDeadlines)
+	}
+	switch {
 	case count == 0:
 		return false
 	case v.Home.Encoding() == object.Intset:
@@ -53,6 +64,19 @@ func saveSet(w Writer, v Value) bool {
 		})
 	}
 	return true
+}
+
+func saveSetWithDeadlines(w Writer, v Value, count int, first int64) {
+	var digits [20]byte
+	set := object.SetOf(v.Home, v.Limits, v.Now)
+	w.Type(rdb.TypeSetMetadata)
+	w.Millis(first)
+	w.Length(uint64(count))
+	set.EachUntil(func(e object.Element, deadline int64) bool {
+		w.FieldDeadline(first, deadline)
+		w.Text(e.Bytes(digits[:0]))
+		return w.Step()
+	})
 }
 
 type setLoader struct {

@@ -12,7 +12,7 @@ import (
 
 var tDigestType = declaration{
 	id: object.TDigest, headerBytes: tDigestHeaderBytes,
-	module: &rdb.ModuleType{Name: "TDIS-TYPE", Values: "t-digests"},
+	module: &rdb.ModuleType{Name: "TDIS-TYPE", Values: "t-digests", Portable: compressTDigest},
 	family: &tDigestFamily, save: saveTDigest, load: loadTDigest, members: mergesWhole("tdigest", 'Q'),
 }
 
@@ -21,7 +21,7 @@ var tDigestType = declaration{
 //
 // The format has no unmerged centroids, so DUMP writes a compressed copy, as Redis does. But a follower must compress at the same
 // moments as its leader. So a native file has all centroids in order, as if they were merged, and unmergedMark is added to the weights of
-// the unmerged ones. Redis cuts off a weight's fraction, and so reads such a file as well.
+// the unmerged ones. Redis would take those for merged ones, so whatever passes a native value on to Redis calls compressTDigest.
 const unmergedMark = 0.5
 
 func saveTDigest(w datatype.Writer, m rdb.ModuleWriter, v *value) {
@@ -30,6 +30,22 @@ func saveTDigest(w datatype.Writer, m rdb.ModuleWriter, v *value) {
 	if !w.Native {
 		d.compress()
 	}
+	d.save(w, m)
+}
+
+// compressTDigest is rdb.ModuleType.Portable.
+func compressTDigest(from *rdb.ModuleReader, to rdb.ModuleWriter) error {
+	d, err := readTDigest(from)
+	if err != nil {
+		return err
+	}
+	defer d.release()
+	d.compress()
+	d.save(datatype.Writer{}, to)
+	return nil
+}
+
+func (d *draft) save(w datatype.Writer, m rdb.ModuleWriter) {
 	m.Double(float64(d.compression))
 	m.Double(d.least)
 	m.Double(d.greatest)
@@ -56,23 +72,11 @@ func saveTDigest(w datatype.Writer, m rdb.ModuleWriter, v *value) {
 func isFinite(x float64) bool { return math.Abs(x) <= math.MaxFloat64 }
 
 func loadTDigest(m *rdb.ModuleReader, to *loader) (fields, error) {
-	compression, least, greatest := m.Double(), withoutSign(m.Double()), withoutSign(m.Double())
-	_, centroids, _, compressions := m.Unsigned(), m.Unsigned(), m.Unsigned(), m.Unsigned()
-	_, unmergedWeight := m.Double(), m.Double()
-	if !(compression >= 1 && compression <= compressionMax) || !isFinite(least) || !isFinite(greatest) || centroids > uint64(capacityFor(uint64(compression))) {
-		return nil, damaged(m, "parameters")
+	d, err := readTDigest(m)
+	if err != nil {
+		return nil, err
 	}
-	d := newDraft(uint64(compression))
 	defer d.release()
-	if !d.readCentroids(m, int(centroids)) {
-		return nil, damaged(m, "centroids")
-	}
-	if d.weight == 0 && unmergedWeight == 1 { // Redis never merges a single observation, and saves no centroid of it
-		d.add(centroid{least, 1})
-	}
-	if d.compressions = compressions; d.weight > 0 {
-		d.least, d.greatest = min(d.least, least), max(d.greatest, greatest)
-	}
 	if to.builder == nil { // the content is what DUMP would write
 		d.compress()
 	}
@@ -83,6 +87,28 @@ func loadTDigest(m *rdb.ModuleReader, to *loader) (fields, error) {
 		to.append(bodyOf(centroids))
 	}
 	return d.header(), nil
+}
+
+// readTDigest returns a draft, which the caller releases.
+func readTDigest(m *rdb.ModuleReader) (*draft, error) {
+	compression, least, greatest := m.Double(), withoutSign(m.Double()), withoutSign(m.Double())
+	_, centroids, _, compressions := m.Unsigned(), m.Unsigned(), m.Unsigned(), m.Unsigned()
+	_, unmergedWeight := m.Double(), m.Double()
+	if !(compression >= 1 && compression <= compressionMax) || !isFinite(least) || !isFinite(greatest) || centroids > uint64(capacityFor(uint64(compression))) {
+		return nil, damaged(m, "parameters")
+	}
+	d := newDraft(uint64(compression))
+	if !d.readCentroids(m, int(centroids)) {
+		d.release()
+		return nil, damaged(m, "centroids")
+	}
+	if d.weight == 0 && unmergedWeight == 1 { // Redis never merges a single observation, and saves no centroid of it
+		d.add(centroid{least, 1})
+	}
+	if d.compressions = compressions; d.weight > 0 {
+		d.least, d.greatest = min(d.least, least), max(d.greatest, greatest)
+	}
+	return d, nil
 }
 
 // readCentroids reads the means and weights into an empty draft, and reports whether they are valid.

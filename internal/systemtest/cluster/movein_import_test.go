@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -52,6 +53,22 @@ func TestMoveInFromRedisCluster(t *testing.T) {
 	systemtest.Succeeds(t, importing...)
 	holdsSame(t, c.Nodes[2], primaries...)
 
+	// An export has all primaries too.
+	for _, format := range []string{"rdb", "jsonl"} {
+		file := filepath.Join(t.TempDir(), "export")
+		systemtest.Succeeds(t, "export", "--from", primaries[1].Addr, "--format", format, "-o", file)
+		systemtest.Succeeds(t, "import", file, "--to", c.Nodes[0].Addr, "--flush")
+		holdsSame(t, c.Nodes[2], primaries...)
+	}
+	exportAs := func(host string) []string {
+		return []string{"export", "--from", host, "--user", "copier", "--pass", "secret", "-o", filepath.Join(t.TempDir(), "export")}
+	}
+	const copier = "ACL SETUSER copier on >secret ~* +sync +replconf +ping"
+	systemtest.DoLines(t, old[0], copier)
+	systemtest.Fails(t, "one node of a Redis Cluster", exportAs(primaries[0].Addr)...)
+	systemtest.DoLines(t, c.Dial(t, 0), copier)
+	systemtest.Succeeds(t, exportAs(c.Nodes[0].Addr)...)
+
 	// And back.
 	systemtest.DoLines(t, c.Dial(t, 0), "DEL 1", "SET new 1")
 	systemtest.Succeeds(t, "import", "--from", c.Nodes[0].Addr, "--to", primaries[0].Addr, "--flush", "--replace")
@@ -76,4 +93,23 @@ func TestMoveInFromRedisCluster(t *testing.T) {
 		caughtUpWith(t, c.Dial(t, i), old[i])
 	}
 	holdsSame(t, c.Nodes[2], primaries...)
+}
+
+// RESTORE without REPLACE is the only way not to overwrite a key that a client creates during the import.
+func TestAnImportIntoAClusterWritesOnlyAbsentKeys(t *testing.T) {
+	t.Parallel()
+	c := testkit.StartCluster(t, 1, "--replication-factor", "1", "--slowlog-log-slower-than", "0")
+	file := systemtest.WriteConfig(t, `{"key":"k","type":"string","value":"v"}`)
+	renamed := filepath.Join(t.TempDir(), "keys.jsonl")
+	if err := os.Rename(file, renamed); err != nil {
+		t.Fatal(err)
+	}
+	conn := c.Dial(t, 0)
+	for _, flags := range [][]string{nil, {"--replace"}} {
+		testkit.Must(t, conn, "SLOWLOG", "RESET")
+		systemtest.Succeeds(t, append([]string{"import", renamed, "--to", c.Nodes[0].Addr}, flags...)...)
+		if log := testkit.Ask(t, conn, "SLOWLOG", "GET", "100"); !strings.Contains(log, "RESTORE") || strings.Contains(log, "REPLACE") != (flags != nil) {
+			t.Errorf("with %q:\n%s", flags, log)
+		}
+	}
 }

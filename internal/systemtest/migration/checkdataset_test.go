@@ -25,12 +25,14 @@ func TestLeftOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	said := []string{`"old"`, "data beside the keys of the module "}
-	out, errs, failed := hyperkv(t, "check", file)
+	systemtest.Contains(t, systemtest.Fails(t, "--skip-unsupported", "check", file), said...)
+	out, errs, failed := hyperkv(t, "check", file, "--skip-unsupported")
 	if failed || !strings.Contains(out, "ok, 2 keys") {
 		t.Errorf("check: %v %s%s", failed, out, errs)
 	}
 	server := systemtest.StartWithDebug(t, 2)
-	_, imported, failed := hyperkv(t, "import", file, "--to", server.Addr)
+	systemtest.Contains(t, systemtest.Fails(t, "nothing was written", "import", file, "--to", server.Addr), said...)
+	_, imported, failed := hyperkv(t, "import", file, "--to", server.Addr, "--skip-unsupported")
 	if failed || !strings.Contains(imported, "imported 2 keys") {
 		t.Errorf("import: %v %s", failed, imported)
 	}

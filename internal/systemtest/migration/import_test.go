@@ -104,8 +104,8 @@ func TestMemberTTLsOfARunningServer(t *testing.T) {
 	c := testkit.Connect(t, from)
 	testkit.Must(t, c, "SADD", "s", "a", "b")
 	testkit.Must(t, c, "SPEXPIREAT", "s", strconv.Itoa(deadline), "MEMBERS", "1", "a")
-	for format, kept := range map[string]bool{"jsonl": true, "resp": false} {
-		if out, errs, failed := hyperkv(t, "export", "--from", from.Addr, "--format", format); failed || strings.Contains(out, strconv.Itoa(deadline)) != kept {
+	for _, format := range []string{"jsonl", "resp"} {
+		if out, errs, failed := hyperkv(t, "export", "--from", from.Addr, "--format", format); failed || !strings.Contains(out, strconv.Itoa(deadline)) {
 			t.Errorf("%s: %q, %s", format, out, errs)
 		}
 	}
@@ -117,7 +117,8 @@ func TestMemberTTLsOfARunningServer(t *testing.T) {
 		testkit.AwaitReply(t, testkit.Connect(t, to), strconv.Itoa(deadline), "SPEXPIRETIME", "s", "MEMBERS", "1", "a")
 	}
 	redis := systemtest.StartRedisIn(t, t.TempDir())
-	if _, errs, failed := hyperkv(t, "import", "--from", from.Addr, "--to", redis.Addr); failed {
-		t.Error(errs)
-	}
+	systemtest.Fails(t, "TTLs of set members", "import", "--from", from.Addr, "--to", redis.Addr)
+	testkit.Expect(t, testkit.Connect(t, redis), "(integer) 0", "DBSIZE")
+	systemtest.Succeeds(t, "import", "--from", from.Addr, "--to", redis.Addr, "--skip-unsupported")
+	testkit.Expect(t, testkit.Connect(t, redis), "(integer) 2", "SCARD", "s")
 }

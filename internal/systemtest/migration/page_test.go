@@ -75,7 +75,8 @@ func TestMigrationPage(t *testing.T) {
 		t.Errorf("only %d blocks move data", compared)
 	}
 	// The last block has written what the page shows.
-	lines := "\n" + systemtest.Read(t, filepath.Join(here, "keys.jsonl"))
+	unmarked := strings.NewReplacer(`,"first":true`, "", `,"last":true`, "") // the order of keys varies
+	lines := "\n" + unmarked.Replace(systemtest.Read(t, filepath.Join(here, "keys.jsonl")))
 	shown := blocks(page, "json")
 	if len(shown) != 1 {
 		t.Fatalf("%d blocks of JSON", len(shown))

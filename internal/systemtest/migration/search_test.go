@@ -41,8 +41,9 @@ func TestIndexesInExportsAndImports(t *testing.T) {
 		"FT.SYNUPDATE books g whale leviathan", "FT.DICTADD books Ahab \xff")
 	c := testkit.Connect(t, to)
 	systemtest.DoLines(t, c, "SELECT 2", "FT.CREATE books SCHEMA other TAG")
-	systemtest.Contains(t, succeeds(t, "import", "--from", from.Addr, "--to", to.Addr), `the search index "books" of database 2 was left out`)
+	systemtest.Fails(t, `the search index "books" of database 2`, "import", "--from", from.Addr, "--to", to.Addr)
 	succeeds(t, "import", "--from", from.Addr, "--to", to.Addr, "--replace")
+	succeeds(t, "import", "--from", from.Addr, "--to", to.Addr)
 	findsBookByWords(t, c)
 
 	sources := []string{dir}
@@ -61,7 +62,8 @@ func TestIndexesInExportsAndImports(t *testing.T) {
 
 	redis := systemtest.StartRedisIn(t, files)
 	testkit.AwaitReply(t, testkit.Connect(t, redis), "db2:keys=1", "INFO", "keyspace")
-	systemtest.Contains(t, succeeds(t, "import", dir, "--to", redis.Addr, "--flush"), `"books" of database 2 was left out`, "unknown command")
+	systemtest.Fails(t, "unknown command", "import", dir, "--to", redis.Addr, "--flush")
+	systemtest.Contains(t, succeeds(t, "import", dir, "--to", redis.Addr, "--flush", "--skip-unsupported"), `left out: the search index "books" of database 2`, "unknown command")
 	redis.Kill()
 	c = testkit.Connect(t, systemtest.StartDurable(t, files, "always", 2))
 	testkit.Must(t, c, "SELECT", "2")
@@ -83,9 +85,9 @@ func TestIndexesInTheAOFOfARedis(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "appendonly.aof"), log, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	systemtest.Contains(t, succeeds(t, "export", filepath.Join(dir, "appendonly.aof"), "--format", "valkey", "--without-json", "-o", filepath.Join(t.TempDir(), "out")), "search indexes")
+	systemtest.Contains(t, succeeds(t, "export", filepath.Join(dir, "appendonly.aof"), "--format", "valkey", "--without-json", "--skip-unsupported", "-o", filepath.Join(t.TempDir(), "out")), "search indexes")
 	imported := systemtest.StartWithDebug(t, 2)
-	systemtest.Contains(t, succeeds(t, "import", filepath.Join(dir, "appendonly.aof"), "--to", imported.Addr), `"shapes"`, "GEOSHAPE")
+	systemtest.Contains(t, succeeds(t, "import", filepath.Join(dir, "appendonly.aof"), "--to", imported.Addr, "--skip-unsupported"), `"shapes"`, "GEOSHAPE")
 	started := systemtest.StartDurable(t, dir, "always", 2)
 	findsBook(t, testkit.Connect(t, started))
 	systemtest.Contains(t, started.Log(), "shapes")

@@ -9,7 +9,7 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// Idempotent IDs and released entries reach HyperKV and Redis 8.8, and each way that loses them says so.
+// Idempotent IDs and released entries reach HyperKV and Redis 8.8, and each way that loses them needs --skip-unsupported.
 func TestStreamStateIsKeptOrNamed(t *testing.T) {
 	const notice = "note: left out: the idempotent IDs"
 	dir, ownDir, exported := t.TempDir(), t.TempDir(), t.TempDir()
@@ -24,6 +24,10 @@ func TestStreamStateIsKeptOrNamed(t *testing.T) {
 	file, log := filepath.Join(dir, "dump.rdb"), filepath.Join(dir, "appendonlydir")
 	says := func(want bool, args ...string) {
 		t.Helper()
+		if want {
+			systemtest.Fails(t, "idempotent IDs", args...)
+			args = append(args, "--skip-unsupported")
+		}
 		if out := systemtest.Succeeds(t, args...); strings.Contains(out, notice) != want {
 			t.Errorf("%q: want a notice: %v\n%s", args, want, out)
 		}
@@ -42,6 +46,7 @@ func TestStreamStateIsKeptOrNamed(t *testing.T) {
 	keeps(mine, file)
 	keeps(mine, log)
 	keeps(testkit.StartRedis8(t), file)
+	keeps(testkit.StartRedis8(t), "--from="+mine.Addr)
 	says(true, "import", file, "--to", systemtest.StartRedisIn(t, t.TempDir()).Addr)
 
 	out := filepath.Join(exported, "dump.rdb")

@@ -115,12 +115,12 @@ func TestCheckOfANodesBackend(t *testing.T) {
 	hasKey(t, name, other, "other")
 }
 
-// exported returns the keys that "hyperkv export" finds in a directory, in order and without their idle times.
+// exported returns the keys that "hyperkv export" finds in a directory, in order and without their idle times and end marks.
 func exported(t testing.TB, dir string) []string {
 	t.Helper()
 	var out, messages strings.Builder
 	must(t, importexport.Export(t.Context(), importexport.ExportOptions{Path: dir, Format: "jsonl", Stdout: &out, Messages: &messages}))
-	return slices.Sorted(strings.Lines(regexp.MustCompile(`"idle":\d+,`).ReplaceAllString(out.String(), "")))
+	return slices.Sorted(strings.Lines(regexp.MustCompile(`"idle":\d+,|,"(first|last)":true`).ReplaceAllString(out.String(), "")))
 }
 
 func TestExportOfALostUnitIsWhatAStartFinds(t *testing.T) {

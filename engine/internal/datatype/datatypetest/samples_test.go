@@ -82,7 +82,7 @@ var samples = []sample{
 	{name: "small-set", of: object.Set, encoding: "listpack", build: []string{"SADD $ 1 a b"}, read: readSet, change: changeSet},
 	{name: "large-set", of: object.Set, encoding: "hashtable", build: repeat(many, "SADD $ # m#"+padding), read: readSet, change: changeSet},
 	{name: "expiring-set", of: object.Set, encoding: "hashtable", build: []string{"SADD $ 1 a b", "SPEXPIREAT $" + far + "MEMBERS 2 1 a"},
-		read: append([]string{"SPEXPIRETIME $ MEMBERS 3 1 a b"}, readSet...), change: append([]string{"SPERSIST $ MEMBERS 1 a"}, changeSet...), nativeOnly: true},
+		read: append([]string{"SPEXPIRETIME $ MEMBERS 3 1 a b"}, readSet...), change: append([]string{"SPERSIST $ MEMBERS 1 a"}, changeSet...)},
 
 	{name: "small-zset", of: object.ZSet, encoding: "listpack", build: []string{"ZADD $ 0.1 m0 -inf m1 7 m2 1e100 3"}, read: readZSet, change: changeZSet},
 	{name: "large-zset", of: object.ZSet, encoding: "skiplist", build: repeat(many, "ZADD $ #.25 m# -# n#"+padding), read: readZSet, change: changeZSet},
