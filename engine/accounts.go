@@ -12,6 +12,7 @@ import (
 	"hyperkv/internal/config"
 	"hyperkv/internal/replace"
 	"hyperkv/resp"
+	"hyperkv/shard"
 )
 
 // Accounts are the users of a server, with where they come from and where they are kept. Safe for
@@ -41,6 +42,7 @@ func newAccounts(e *Engine) (*Accounts, error) {
 		for _, category := range c.ACLCategories() {
 			commands[i].Categories |= users.CategoryNamed(category)
 		}
+		commands[i].ForbiddenBy = c.disownedCategories()
 	}
 	a := &Accounts{
 		engine: e, catalogue: users.NewCatalogue(commands), restricted: new(restrictedUsers),
@@ -157,9 +159,7 @@ func (a *Accounts) change(name string, by *Session, change func(*users.User) (*u
 		return err
 	}
 	a.engine.reviewUsers(account)
-	if losesChannels {
-		a.silence(by, account)
-	}
+	a.revoke(by, account, losesChannels)
 	a.note()
 	return nil
 }
@@ -203,54 +203,6 @@ func (a *Accounts) LineWithPassword(line, password string) string {
 }
 
 func lineOf(u *users.User) string { return strings.TrimPrefix(u.String(), "user "+u.Name()+" ") }
-
-// silence ends the connections of clients of a user, or of all users if none is given, that listen
-// to what their users may not hear any more.
-func (a *Accounts) silence(by *Session, of *users.Account) {
-	var clients []*Session
-	if of == nil {
-		clients = a.engine.Clients()
-	} else {
-		clients = a.engine.clients.of(of)
-	}
-	some := false
-	for _, s := range clients {
-		if s.info.account.Load() == nil || !s.isSubscriber() {
-			continue
-		}
-		some = true
-		if s == by {
-			killIfForbidden(s, by)
-		} else {
-			s.post(func() { killIfForbidden(s, nil) })
-		}
-	}
-	if some {
-		// The loops come to it when they can, and find those as well who subscribe at this moment.
-		// Whoever is there already hears nothing from now on.
-		a.engine.channels.dismiss(by, of)
-	}
-}
-
-// dismiss kills the subscribers, but for one, who listen to what their users may not hear.
-func (c *channels) dismiss(but *Session, of *users.Account) {
-	for kind := range c.tables {
-		c.tables[kind].each(func(channel *channel) {
-			for a := channel.first.Load(); a != nil; a = a.next.Load() {
-				a.mu.Lock()
-				sessions := slices.Clone(a.sessions)
-				a.mu.Unlock()
-				for _, s := range sessions {
-					account := s.info.account.Load()
-					if s != but && account != nil && (of == nil || account == of) && !s.Killed() &&
-						!account.User().MayHear([]byte(channel.name), ChannelKind(kind) == Pattern) {
-						s.Kill(but)
-					}
-				}
-			}
-		})
-	}
-}
 
 // Remove deletes users, ends the connections of their clients, and returns how many users there
 // were.
@@ -331,7 +283,7 @@ func (a *Accounts) Load(by *Session) error {
 	deleted := a.Replace(all)
 	a.disconnect(deleted, by)
 	a.engine.reviewUsers(append(a.accounts(), deleted...)...)
-	a.silence(by, nil)
+	a.revoke(by, nil, true)
 	a.warnOfPeerPorts()
 	return nil
 }
@@ -359,6 +311,16 @@ func (a *Accounts) Save() error {
 // it may do everything. Safe for concurrent use.
 func (s *Session) Account() *users.Account { return s.info.account.Load() }
 
+// UserOf is the user of the client for which a command runs. It is nil if the command has no such client.
+func UserOf(c *shard.Call) *users.User {
+	if c.Client != nil {
+		if s, is := c.Client.Session.(*Session); is {
+			return s.Account().User()
+		}
+	}
+	return nil
+}
+
 // UserName is the name of the client's user. Safe for concurrent use.
 func (s *Session) UserName() string {
 	if a := s.info.account.Load(); a != nil {
@@ -372,6 +334,8 @@ func (s *Session) Login(account *users.Account) {
 	s.engine.clients.setAccount(s, account)
 	s.authenticated = true
 	s.cluster.noteLogin(true)
+	s.tracking.noteLogin()
+	killIfForbidden(s, s)
 }
 
 // arrive makes the client the default user, as which it begins.

@@ -37,13 +37,24 @@ func (c *Command) ACLCategories() []string {
 				return true
 			}
 		}
-		return name == c.family && !container && !slices.Contains(named, "-"+name) || slices.Contains(named, name)
+		return name == c.family && !container || slices.Contains(named, name)
 	}
 	var in []string
 	for _, name := range users.Categories {
-		if has(name) {
+		if has(name) && !slices.Contains(named, "-"+name) {
 			in = append(in, name)
 		}
 	}
 	return in
+}
+
+// disownedCategories are those that the flags imply, and that the row names behind a dash. A rule such as -@write still forbids the
+// command, so that "+@all -@write" changes nothing.
+func (c *Command) disownedCategories() (disowned users.CategorySet) {
+	for word := range strings.FieldsSeq(c.Categories) {
+		if name, isDisowned := strings.CutPrefix(word, "-"); isDisowned && name != c.family {
+			disowned |= users.CategoryNamed(name)
+		}
+	}
+	return disowned
 }

@@ -74,8 +74,8 @@ type Command struct {
 	Arity int
 	Flags Flags
 	// Categories are ACL categories beyond those that the flags imply, without
-	// the @; the family's own is added by itself,
-	// unless it stands here behind a dash.
+	// the @; the family's own is added by itself.
+	// A category behind a dash does not grant the command.
 	Categories string
 	// Keys says which arguments are keys; a command without any belongs to the
 	// session or, with Scope, to the whole keyspace.

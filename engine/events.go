@@ -21,7 +21,7 @@ import (
 //	V  __subkeyspaceevent@0__:event|key  fields
 //
 // A shard tells of it under its turn, when the change is recorded. The messages promise it: they
-// leave when a reply that promises it would.
+// leave when a reply that promises it would. eventsubject.go says who is sent them.
 type events struct {
 	e       *Engine
 	classes *atomic.Int64 // notify-keyspace-events

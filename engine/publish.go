@@ -36,6 +36,8 @@ type mail struct {
 	shared *sharedText
 	// promises says that it is about a change, which has to be kept before anybody hears of it.
 	promises bool
+	// about is the subject of a keyspace event.
+	about *eventSubject
 }
 
 // A letter is one message: a part of the text of its mail.
@@ -221,7 +223,7 @@ func (l *Loop) publish(kind ChannelKind, name, message []byte) (receivers int, c
 		switch {
 		case n == 0:
 		case there.loop == l:
-			l.deliver(there.stops, w.Buf[start:end], false)
+			l.deliver(there.stops, w.Buf[start:end], false, nil)
 		default:
 			posts = true
 			m := d.parcel(there.loop)
@@ -283,6 +285,7 @@ func (l *Loop) postParcels() (crowded *Loop) {
 type posting struct {
 	text      []byte
 	promises  bool
+	about     *eventSubject
 	receivers int
 }
 
@@ -290,13 +293,13 @@ type posting struct {
 func (p *posting) publish(e *Engine, kind ChannelKind, name, message []byte) {
 	if c := e.channels.tables[kind].find(name); c != nil {
 		p.text = appendHead(p.text[:0], kind, c, name)
-		p.to(c, message)
+		p.to(c, name, message)
 	}
 	if kind == PlainChannel {
 		e.channels.eachCandidate(name, func(c *channel) {
 			if c.fits(name) {
 				p.text = appendHead(p.text[:0], Pattern, c, name)
-				p.to(c, message)
+				p.to(c, name, message)
 			}
 		})
 	}
@@ -325,7 +328,10 @@ type postedMail struct {
 }
 
 // to hands the message, whose head is in p.text, to the audiences of a channel.
-func (p *posting) to(c *channel, message []byte) {
+func (p *posting) to(c *channel, name, message []byte) {
+	if p.about == nil {
+		p.about = subjectOf(name, message)
+	}
 	var text []byte
 	for a := c.first.Load(); a != nil; a = a.next.Load() {
 		n := int(a.count.Load())
@@ -341,7 +347,7 @@ func (p *posting) to(c *channel, message []byte) {
 		}
 		m := &postedMail{stop: [1]stop{{audience: a}}}
 		m.letter[0] = letter{m.stop[:], 0, len(text)}
-		m.mail = mail{letters: m.letter[:], text: text, promises: p.promises}
+		m.mail = mail{letters: m.letter[:], text: text, promises: p.promises, about: p.about}
 		a.loop.send(&m.mail)
 		a.loop.wakeForMail()
 	}
@@ -399,7 +405,7 @@ func (l *Loop) takeMail() {
 	}
 	for m := first; m != nil; {
 		for _, message := range m.letters {
-			l.deliver(message.to, m.text[message.start:message.end], m.promises)
+			l.deliver(message.to, m.text[message.start:message.end], m.promises, m.about)
 			if l.deliveries.bytes > outgoingBytesMax {
 				l.sendOutgoing()
 			}
@@ -421,16 +427,18 @@ func (l *Loop) awaitTasks(s *Session) {
 }
 
 // deliver gives a message to subscribers of the loop.
-func (l *Loop) deliver(to []stop, text []byte, promises bool) {
+func (l *Loop) deliver(to []stop, text []byte, promises bool, about *eventSubject) {
 	for i := range to {
 		a, head := to[i].audience, to[i].head
 		if len(text) >= outgoingLargeBytes {
-			l.deliverLarge(a, head, text, promises)
+			l.deliverLarge(a, head, text, promises, about)
 			continue
 		}
 		a.mu.Lock()
 		for _, s := range a.sessions {
-			s.subscriber.enqueue(head, text, promises)
+			if !about.isHiddenFrom(s) {
+				s.subscriber.enqueue(head, text, promises)
+			}
 		}
 		a.mu.Unlock()
 	}
@@ -438,7 +446,7 @@ func (l *Loop) deliver(to []stop, text []byte, promises bool) {
 
 // deliverLarge is deliver for a message that is not copied for each subscriber. To send it may end
 // subscriptions.
-func (l *Loop) deliverLarge(a *audience, head string, text []byte, promises bool) {
+func (l *Loop) deliverLarge(a *audience, head string, text []byte, promises bool, about *eventSubject) {
 	d := &l.deliveries
 	a.mu.Lock()
 	d.hearers = append(d.hearers[:0], a.sessions...)
@@ -446,7 +454,7 @@ func (l *Loop) deliverLarge(a *audience, head string, text []byte, promises bool
 	d.large = append(append(d.large[:0], head...), text...)
 	for _, s := range d.hearers {
 		switch {
-		case s.closed || s.closing:
+		case s.closed || s.closing || s.Killed() || about.isHiddenFrom(s):
 		case s == d.publisher:
 			s.subscriber.enqueue(head, text, promises)
 		default:

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"hyperkv/resp"
 )
@@ -178,25 +177,4 @@ func (sub *subscriber) flush() {
 	promises := sub.promises
 	sub.promises = false
 	sub.session.replies.push(p, promises)
-}
-
-// killIfForbidden ends the connection of a client that subscribes to something which its user may not hear. By whoever may
-// call Subscribe.
-func killIfForbidden(s, by *Session) {
-	if s.suspended == waitTransaction && by == nil { // which owns the subscriptions
-		time.AfterFunc(unblockRetry, func() { s.post(func() { killIfForbidden(s, nil) }) })
-		return
-	}
-	account := s.info.account.Load()
-	if s.closed || account == nil {
-		return
-	}
-	for kind := range channelKinds {
-		for _, name := range s.Subscriptions(ChannelKind(kind)) {
-			if !account.User().MayHear([]byte(name), ChannelKind(kind) == Pattern) {
-				s.Kill(by)
-				return
-			}
-		}
-	}
 }

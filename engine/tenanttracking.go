@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"hyperkv/engine/users"
 	"hyperkv/shard"
 )
 
@@ -65,7 +66,7 @@ func (all *tenantKeys) remove(key string) {
 // read another key of that name. Such a reader is not told, and stays.
 func (t *trackingTable) tellReaders(c *shard.Change, readers []int64) {
 	all, key := &t.engine.tracking, string(c.Key)
-	changed, before := invalidation{key: []byte(key), by: c.By}, len(readers)
+	changed, before := invalidation{key: []byte(key), by: c.By, database: users.AnyDatabase}, len(readers)
 	readers = slices.DeleteFunc(readers, func(id int64) (leaves bool) {
 		s := t.engine.Client(id)
 		if s == nil {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"hyperkv/engine/users"
 	"hyperkv/internal/accounts"
 	"hyperkv/shard"
 )
@@ -298,7 +299,7 @@ func (t *trackingTable) remove(key string) {
 }
 
 func (t *trackingTable) tell(key string, clients []int64, by *shard.Client) {
-	changed := invalidation{key: []byte(key), by: by}
+	changed := invalidation{key: []byte(key), by: by, database: users.AnyDatabase}
 	for _, id := range clients {
 		if s := t.engine.Client(id); s != nil {
 			s.tracking.invalidate(changed)

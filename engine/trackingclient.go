@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"hyperkv/engine/users"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -47,6 +48,8 @@ type pendingInvalidations struct {
 	bytes int
 	// hasOwn reports whether an invalidation in the list is the client's own. It is written under mu.
 	hasOwn atomic.Bool
+	// cachedAs is the user who has read all that the client may have cached, nil if that was more than one.
+	cachedAs *users.User
 }
 
 // An invalidation says that a key has changed, or everything if there is none.
@@ -55,7 +58,7 @@ type invalidation struct {
 	by     *shard.Client // who has changed it, if a client has
 	asked  bool          // for all keys with the prefix, not for what was read
 	prefix string
-	// database is that of the key, if asked is set.
+	// database is that of the key, or users.AnyDatabase.
 	database int
 	// behind is the blocked command of the client itself that has changed the key.
 	behind *blocking
@@ -77,7 +80,7 @@ const (
 // Track begins to tell the session of changes, or changes how.
 func (s *Session) Track(o TrackingOptions) {
 	t := &s.tracking
-	m := &trackingMode{TrackingOptions: o, pending: new(pendingInvalidations)}
+	m := &trackingMode{TrackingOptions: o, pending: &pendingInvalidations{cachedAs: s.Account().User()}}
 	if old := t.mode.Load(); old != nil {
 		m.pending, m.confined = old.pending, old.confined
 	} else if account := s.Account(); account != nil && account.User().Confined() {
@@ -181,14 +184,17 @@ func (t *trackingClient) invalidate(list ...invalidation) {
 	if m == nil {
 		return
 	}
-	p, first, account := m.pending, false, s.info.account.Load()
+	p, first, user := m.pending, false, s.Account().User()
 	p.mu.Lock()
 	for _, i := range list {
 		if i.key != nil && i.asked != m.Broadcast || m.NoLoop && i.by != nil && i.by.ID == s.info.id {
 			continue
 		}
-		if i.asked && account != nil && !account.User().MayUseDatabase(i.database) { // the name of the key would leak
-			continue
+		if i.isHiddenFrom(user) {
+			if i.asked && p.cachedAs == user {
+				continue
+			}
+			i.key, p.cachedAs = nil, user // the client may have a copy from when it could read the key
 		}
 		i.asked = m.Broadcast
 		if i.by == &s.client { // it runs a command of the session, which has nothing else to do meanwhile
@@ -208,6 +214,22 @@ func (t *trackingClient) invalidate(list ...invalidation) {
 	p.mu.Unlock()
 	if first {
 		s.post(func() { t.send(p) })
+	}
+}
+
+// isHiddenFrom reports whether the invalidation names a key that a user may not read.
+func (i invalidation) isHiddenFrom(u *users.User) bool {
+	return i.key != nil && !u.MayAccess(i.database, i.key, users.Read)
+}
+
+// noteLogin is called when the session has logged in.
+func (t *trackingClient) noteLogin() {
+	if m := t.mode.Load(); m != nil {
+		m.pending.mu.Lock()
+		defer m.pending.mu.Unlock()
+		if m.pending.cachedAs != t.session.Account().User() {
+			m.pending.cachedAs = nil
+		}
 	}
 }
 
@@ -267,7 +289,7 @@ func (t *trackingClient) send(p *pendingInvalidations) {
 		return
 	}
 	if other := s.engine.Client(m.Redirect); other != nil {
-		other.post(func() { other.tracking.write(list) })
+		other.post(func() { other.tracking.writeRedirected(list) })
 		return
 	}
 	m.broken.Store(true)
@@ -278,6 +300,15 @@ func (t *trackingClient) send(p *pendingInvalidations) {
 		w.Int(m.Redirect)
 		s.replies.push(w.Buf, false)
 	}
+}
+
+// writeRedirected is write for the invalidations of another client. If the session's own user may not read one of their keys, the
+// client is told that everything has changed.
+func (t *trackingClient) writeRedirected(list []invalidation) {
+	if user := t.session.Account().User(); slices.ContainsFunc(list, func(i invalidation) bool { return i.isHiddenFrom(user) }) {
+		list = []invalidation{{}}
+	}
+	t.write(list)
 }
 
 // write sends the client invalidations. On the loop.

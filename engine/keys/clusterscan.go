@@ -129,6 +129,7 @@ func clusterScan(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	o.viewer = viewerOf(c)
 	wanted := o.wantedSlots()
 	if string(c.Args[1]) == "0" {
 		return replyClusterScan(c, rangeStart(wanted.First), wanted, nil)

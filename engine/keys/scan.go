@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/engine/users"
 	"hyperkv/internal/glob"
 	"hyperkv/internal/scancursor"
 	"hyperkv/resp"
@@ -14,9 +15,10 @@ import (
 	"hyperkv/shard/object"
 )
 
+// These commands name only the keys to which the client's user has some access.
 var finding = []engine.Command{{
 	Name: "RANDOMKEY", Arity: 1, Run: randomKey,
-	Scope: engine.ScopeAll, Flags: engine.Read,
+	Scope: engine.ScopeAll, Flags: engine.Read | engine.Long, Quick: knowsEveryKey,
 	Tips:    []string{"request_policy:all_shards", "response_policy:special", "nondeterministic_output"},
 	Summary: "Names some key of the database, each about equally likely.",
 	Since:   "1.0.0", Complexity: "O(1)",
@@ -38,13 +40,45 @@ var finding = []engine.Command{{
 	History: []string{"6.0.0: The option TYPE."},
 }}
 
+func knowsEveryKey(c *shard.Call) bool { return engine.UserOf(c).KnowsEveryKey(c.DB.Number) }
+
+// A viewer is the user of a call, with the database whose keys the call names.
+type viewer struct {
+	user     *users.User
+	database int
+}
+
+func viewerOf(c *shard.Call) viewer { return viewer{engine.UserOf(c), c.DB.Number} }
+
+func (v viewer) sees(key []byte) bool { return v.user.MayAccess(v.database, key, users.AnyAccess) }
+
+// randomDrawsMax is how many keys RANDOMKEY draws for a user with few keys, before it looks at all keys.
+const randomDrawsMax = 1000
+
 // RANDOMKEY
 func randomKey(c *shard.Call) error {
-	e := c.DB.Random()
-	if !e.Exists() {
+	viewer := viewerOf(c)
+	for range min(randomDrawsMax, c.DB.Len()) {
+		if e := c.DB.Random(); !e.Exists() {
+			return c.Reply.Null()
+		} else if viewer.sees(e.Key()) {
+			return c.Reply.Bulk(e.Key())
+		}
+	}
+	var chosen []byte
+	visible := uint64(0)
+	c.DB.Each(func(e keyspace.Entry) {
+		if !viewer.sees(e.Key()) {
+			return
+		}
+		if visible++; c.Random()%visible == 0 {
+			chosen = append(chosen[:0], e.Key()...)
+		}
+	})
+	if visible == 0 {
 		return c.Reply.Null()
 	}
-	return c.Reply.Bulk(e.Key())
+	return c.Reply.Bulk(chosen)
 }
 
 // KEYS pattern
@@ -53,10 +87,10 @@ func keys(c *shard.Call) error {
 	if glob.IsLiteral(pattern) {
 		return keyIfThere(c, pattern)
 	}
-	all := glob.IsAll(pattern)
+	all, viewer := glob.IsAll(pattern), viewerOf(c)
 	at, n := c.Reply.Deferred(), 0
 	c.DB.Each(func(e keyspace.Entry) {
-		if key := e.Key(); all || glob.Match(pattern, key) {
+		if key := e.Key(); (all || glob.Match(pattern, key)) && viewer.sees(key) {
 			c.Reply.Bulk(key)
 			n++
 		}
@@ -69,7 +103,7 @@ func keys(c *shard.Call) error {
 // The call may be the part of a shard that does not own the key.
 func keyIfThere(c *shard.Call, key []byte) error {
 	owner := c.Set().Of(key, shard.Hash(key))
-	if !slices.Contains(c.Shards(), owner) || !c.DB.Shallow().Peek(key).Exists() {
+	if !slices.Contains(c.Shards(), owner) || !viewerOf(c).sees(key) || !c.DB.Shallow().Peek(key).Exists() {
 		return c.Reply.Array(0)
 	}
 	return c.Reply.Bulks(key)
@@ -87,6 +121,7 @@ const (
 // scanOptions is what a SCAN asks for.
 type scanOptions struct {
 	shard.ScanOptions
+	viewer
 	typed bool // only keys of this kind
 	kind  object.Type
 }
@@ -104,7 +139,7 @@ func parseScanOptions(args [][]byte) (o scanOptions, err error) {
 }
 
 func (o *scanOptions) wants(e keyspace.Entry) bool {
-	return (!o.typed || e.Type() == o.kind) && o.Matches(e.Key())
+	return (!o.typed || e.Type() == o.kind) && o.Matches(e.Key()) && o.sees(e.Key())
 }
 
 // SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]
@@ -120,6 +155,7 @@ func scan(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	options.viewer = viewerOf(c)
 	p := c.Page
 	if p == nil {
 		p = &shard.Page{Cursor: scancursor.Lengthen(cursor), Start: c.Reply.Deferred(), Allowance: math.MaxInt}

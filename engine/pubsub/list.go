@@ -7,7 +7,7 @@ import (
 	"hyperkv/resp"
 )
 
-// list is about the subscriptions of all clients.
+// list is about the subscriptions of all clients. It names only channels that the user may subscribe to.
 var list = engine.Command{
 	Name: "PUBSUB", Arity: -2,
 	Summary: "Tells which channels have subscribers, and how many.",
@@ -57,7 +57,7 @@ func channels(kind engine.ChannelKind) func(c *engine.Context) error {
 		if !known {
 			return nil
 		}
-		at, n, viewer := c.Reply.Deferred(), 0, confinedUser(c)
+		at, n, viewer := c.Reply.Deferred(), 0, c.Session.Account().User()
 		eachChannel(c, kind, remote, func(name string) {
 			if (len(c.Args) == 2 || glob.Match(pattern, []byte(name))) && isVisible(viewer, []byte(name)) {
 				c.Reply.BulkString(name)
@@ -121,15 +121,15 @@ func numSub(kind engine.ChannelKind) func(c *engine.Context) error {
 	}
 }
 
-// isVisible hides its neighbours' channels from a user who is confined to some databases. Others see all channels, as in Redis.
-func isVisible(confined *users.User, channel []byte) bool {
-	return confined == nil || confined.MayHear(channel, false)
+// isVisible reports whether a user, who may be nil, may know of a channel.
+func isVisible(viewer *users.User, channel []byte) bool {
+	return viewer == nil || viewer.MayHear(channel, false)
 }
 
-// confinedUser is the client's user if that is confined, and otherwise nil.
+// confinedUser is the client's user if that is confined, and otherwise nil. Only for such a user do counts leave out the channels of others.
 func confinedUser(c *engine.Context) *users.User {
-	if account := c.Session.Account(); account != nil && account.User().Confined() {
-		return account.User()
+	if u := c.Session.Account().User(); u != nil && u.Confined() {
+		return u
 	}
 	return nil
 }

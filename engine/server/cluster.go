@@ -2,6 +2,7 @@ package server
 
 import (
 	"hyperkv/engine"
+	"hyperkv/engine/users"
 	"hyperkv/resp"
 )
 
@@ -145,6 +146,7 @@ type clusterBody interface {
 // A request is a subcommand of CLUSTER that may take long.
 type request struct {
 	engine   *engine.Engine
+	user     *users.User
 	database int
 	words    []string // behind its name
 }
@@ -198,7 +200,7 @@ func inCluster(body func(*engine.Context) error) func(*engine.Context) error {
 
 func startRequest(body func(*request, *resp.Writer) error) func(*engine.Session, *engine.Command, [][]byte) bool {
 	return func(s *engine.Session, c *engine.Command, args [][]byte) bool {
-		r := &request{engine: s.Engine(), database: s.DB()}
+		r := &request{engine: s.Engine(), user: s.Account().User(), database: s.DB()}
 		for _, arg := range args[2:] {
 			r.words = append(r.words, string(arg))
 		}

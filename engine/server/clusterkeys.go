@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/engine/users"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -92,14 +93,14 @@ func deleteKeys(c *shard.Call, database int, keys [][]byte) {
 	}
 }
 
-// keysIn are at most so many keys that the node has in a slot.
+// keysIn are at most so many keys that the node has in a slot, of those to which the user has some access.
 func (r *request) keysIn(at int, most int64) map[string]struct{} {
 	set, keys := r.engine.Shards, map[string]struct{}{}
 	s := set.Shards[set.Router.Layout().Slots[at]]
 	for cursor, more := uint64(0), true; more; more = cursor != 0 && int64(len(keys)) < most {
 		s.DoLong(func() {
 			cursor = s.ScanSlots(r.database, cursor, slot.Range{First: at, Last: at}, func(key []byte) {
-				if int64(len(keys)) < most {
+				if int64(len(keys)) < most && r.user.MayAccess(r.database, key, users.AnyAccess) {
 					keys[string(key)] = struct{}{}
 				}
 			})

@@ -20,7 +20,7 @@ func TestAConfinedUserSeesOnlyItsChannels(t *testing.T) {
 		testkit.Expect(t, shop, `1) "shop:news"`, "PUBSUB", kind+"CHANNELS")
 		shop.expect("PUBSUB "+kind+"NUMSUB shop:news", "(integer) 1")
 		shop.expect("PUBSUB "+kind+"NUMSUB bank:news", "(integer) 0")
-		unconfined.expect("PUBSUB "+kind+"CHANNELS", "bank:news")
+		testkit.Expect(t, unconfined, "(empty array)", "PUBSUB", kind+"CHANNELS")
 		unconfined.expect("PUBSUB "+kind+"NUMSUB bank:news", "(integer) 1")
 	}
 	dial(t, s).expect("PSUBSCRIBE shop:*", "subscribe")

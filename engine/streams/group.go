@@ -1,6 +1,7 @@
 package streams
 
 import (
+	"slices"
 	"strings"
 
 	"hyperkv/engine"
@@ -87,7 +88,7 @@ var groups = []engine.Command{{
 	Tips:    []string{"nondeterministic_output"},
 }, {
 	Name: "XCLAIM", Arity: -6, Run: xclaim,
-	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
+	Keys: engine.OneKey("RW update"), Access: claimAccess("update"), Flags: engine.Write | engine.Fast,
 	Summary: "Makes entries pending for another consumer.",
 	Since:   "5.0.0", Complexity: "O(log N) with N being the number of messages in the PEL of the consumer group.",
 	Syntax: "key group consumer min-idle-time id [id ...] [IDLE ms:integer] [TIME unix-time-milliseconds] " +
@@ -95,13 +96,24 @@ var groups = []engine.Command{{
 	Tips: []string{"nondeterministic_output"},
 }, {
 	Name: "XAUTOCLAIM", Arity: -6, Run: xautoclaim,
-	Keys: engine.OneKey("RW delete"), Flags: engine.Write | engine.Fast,
+	Keys: engine.OneKey("RW delete"), Access: claimAccess("delete"), Flags: engine.Write | engine.Fast,
 	Summary: "Makes entries that have been pending for long pending for another consumer.",
 	Since:   "6.2.0", Complexity: "O(1) if COUNT is small.",
 	Syntax:  "key group consumer min-idle-time start:string [COUNT count] [JUSTID]",
 	History: []string{"7.0.0: Added an element to the reply array, containing deleted entries the command cleared from the PEL"},
 	Tips:    []string{"nondeterministic_output"},
 }}
+
+// claimAccess is the Command.Access of a claim, whose reply has the entries unless JUSTID is given. Behind the first ID, that word is
+// a valid value of no option.
+func claimAccess(change string) func(args [][]byte) string {
+	return func(args [][]byte) string {
+		if slices.ContainsFunc(args[min(6, len(args)):], func(arg []byte) bool { return resp.WordIs(arg, "JUSTID") }) {
+			return "RW " + change
+		}
+		return "RW access " + change
+	}
+}
 
 var (
 	wordXGroup         = []byte("XGROUP")

@@ -16,8 +16,14 @@ type Account struct {
 // Name is the name of the user.
 func (a *Account) Name() string { return a.name }
 
-// User is who the name stands for now. When the user was deleted, it is somebody who may do nothing.
-func (a *Account) User() *User { return a.user.Load() }
+// User is who the name stands for now. When the user was deleted, it is somebody who may do nothing. A nil account,
+// which may do everything, has a nil user.
+func (a *Account) User() *User {
+	if a == nil {
+		return nil
+	}
+	return a.user.Load()
+}
 
 // Accounts are all users of a server. Safe for concurrent use; changes stand in a row.
 type Accounts struct {

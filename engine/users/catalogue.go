@@ -27,6 +27,8 @@ func CategoryNamed(name string) CategorySet {
 type Command struct {
 	Name       string // in lower case; "config|get" for a subcommand; empty if rules do not know it
 	Categories CategorySet
+	// ForbiddenBy are further categories, whose rules forbid the command but never allow it.
+	ForbiddenBy CategorySet
 }
 
 // A Catalogue is all commands that rules can name. Commands are known by their places in it.

@@ -9,6 +9,9 @@ import (
 
 const errDatabaseRange RuleError = "The provided database ID is out of range"
 
+// AnyDatabase stands for a database that is not known, and which every selector allows.
+const AnyDatabase = -1
+
 // A Database is one that a command uses.
 type Database struct {
 	Number int
@@ -40,11 +43,16 @@ func (s *selector) refusesDatabase(q *Request) (at int, refuses bool) {
 		return 0, false
 	}
 	for _, database := range q.Databases {
-		if _, allowed := slices.BinarySearch(s.databases, database.Number); !allowed {
+		if !s.allowsDatabase(database.Number) {
 			return database.At, true
 		}
 	}
 	return 0, q.EveryDatabase
+}
+
+func (s *selector) allowsDatabase(number int) bool {
+	_, listed := slices.BinarySearch(s.databases, number)
+	return listed || !s.confined || number == AnyDatabase
 }
 
 // describeDatabases is the selector's databases as ACL GETUSER shows them.

@@ -88,6 +88,21 @@ func (u *User) ReadsAnyKey(q *Request) bool {
 	})
 }
 
+// MayAccess reports whether a selector allows some access to a key of a database, whatever it says of commands. With AnyAccess, the
+// user may know the key's name. A nil user may access every key.
+func (u *User) MayAccess(database int, key []byte, access Access) bool {
+	return u == nil || u.everything || slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		return s.allowsDatabase(database) && (s.everyKey || s.allowsKey(key, access))
+	})
+}
+
+// KnowsEveryKey reports whether the rules plainly give the user some access to all keys of a database. It accepts a nil user.
+func (u *User) KnowsEveryKey(database int) bool {
+	return u == nil || slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		return s.allowsDatabase(database) && (s.everyKey || s.coversPrefix("", AnyAccess))
+	})
+}
+
 // CoversPrefixes reports whether one selector allows a command in a database, and some access to every key that has one of the
 // prefixes.
 func (u *User) CoversPrefixes(command, database int, prefixes []string, access Access) bool {

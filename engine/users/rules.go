@@ -329,7 +329,7 @@ func (s *selector) allowCategory(c *Catalogue, name string, allow bool) error {
 		return ErrUnknown
 	}
 	for i := range c.commands {
-		if c.commands[i].Categories&category != 0 {
+		if command := &c.commands[i]; command.Categories&category != 0 || !allow && command.ForbiddenBy&category != 0 {
 			s.allow(c, i, allow)
 		}
 	}

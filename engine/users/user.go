@@ -67,6 +67,9 @@ type Access uint8
 const (
 	Read Access = 1 << iota
 	Write
+
+	// AnyAccess is what every pattern allows, such as asking whether the key exists.
+	AnyAccess Access = 0
 )
 
 // bits is a set of commands by their places.

@@ -6,13 +6,13 @@ import (
 )
 
 var testRules = Rules{Commands: NewCatalogue([]Command{
-	{"get", CategoryNamed("read") | CategoryNamed("fast")},
-	{"set", CategoryNamed("write")},
-	{"config", CategoryNamed("slow")},
-	{"config|get", CategoryNamed("admin")},
-	{"config|set", CategoryNamed("admin")},
-	{"auth", CategoryNamed("connection")},
-	{"publish", CategoryNamed("pubsub")},
+	{Name: "get", Categories: CategoryNamed("read") | CategoryNamed("fast")},
+	{Name: "set", Categories: CategoryNamed("write")},
+	{Name: "config", Categories: CategoryNamed("slow")},
+	{Name: "config|get", Categories: CategoryNamed("admin")},
+	{Name: "config|set", Categories: CategoryNamed("admin")},
+	{Name: "auth", Categories: CategoryNamed("connection")},
+	{Name: "publish", Categories: CategoryNamed("pubsub")},
 })}
 
 func userOf(t testing.TB, rules string) *User {

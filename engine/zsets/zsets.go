@@ -22,7 +22,7 @@ var Family = engine.Family{
 var members = []engine.Command{{
 	Name: "ZADD", Arity: -4, Run: zadd, Portion: pairsAdded,
 	Member: 3, MemberStep: 2,
-	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
+	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"), Access: zaddAccess,
 	Summary: "Adds members to a sorted set, or changes the scores of those that are there.",
 	Since:   "1.2.0", Complexity: "O(log(N)) for each item added, where N is the number of elements in the sorted set.",
 	Syntax: "key condition[NX | XX] comparison[GT | LT] change[CH] increment[INCR] data(score:double member) [(score member) ...]",
@@ -134,6 +134,15 @@ options:
 	}
 	a.scores, err = appendScores(scores, a.pairs)
 	return a, err
+}
+
+// zaddAccess is the Command.Access of ZADD, which with INCR answers the score.
+func zaddAccess(args [][]byte) string {
+	var space fewScores
+	if a, _ := parseAddition(args[min(2, len(args)):], space[:0]); a.incr {
+		return "RW access update"
+	}
+	return "RW update"
 }
 
 // appendScores reads the scores of pairs of a score and a member.

@@ -196,8 +196,8 @@ func TestRights(t *testing.T) {
 
 	// No single selector allows the keys of both prefixes, so no single UNLINK could name them.
 	tenant := login(t, s, "tenant", "~a:* %R~readonly:* +bulkdel +scan +unlink (~b:* +unlink)")
-	reportOf(do(t, tenant, "BULKDEL DRYRUN *")).has(t, "matched=600 denied=600")
-	own := reportOf(do(t, tenant, "BULKDEL MATCH *")).has(t, "deleted=600 denied=600 user=tenant")
+	reportOf(do(t, tenant, "BULKDEL DRYRUN *")).has(t, "matched=600 denied=300")
+	own := reportOf(do(t, tenant, "BULKDEL MATCH *")).has(t, "deleted=600 denied=300 user=tenant")
 	foreign := reportOf(do(t, c, "BULKDEL DRYRUN [ro]*")).has(t, "matched=600")
 	testkit.Expect(t, c, "(integer) 600", "DBSIZE")
 
@@ -214,7 +214,7 @@ func TestDeniedKeysCountOnce(t *testing.T) {
 	s, c := serve(t, 1)
 	fill(t, c, "own:", 20000)
 	fill(t, c, "other:", 1000)
-	reportOf(do(t, login(t, s, "tenant", "~own:* +@all"), "BULKDEL MATCH *")).has(t, "deleted=20000 denied=1000")
+	reportOf(do(t, login(t, s, "tenant", "~own:* %R~other:* +@all"), "BULKDEL MATCH *")).has(t, "deleted=20000 denied=1000")
 }
 
 func TestRightsChangeMeanwhile(t *testing.T) {
@@ -224,7 +224,7 @@ func TestRightsChangeMeanwhile(t *testing.T) {
 		"ACL SETUSER tenant -bulkdel":         "'bulkdel|match'",
 		"ACL SETUSER tenant off":              "disabled or deleted",
 		"ACL DELUSER tenant":                  "disabled or deleted",
-		"ACL SETUSER tenant resetkeys ~new:*": "",
+		"ACL SETUSER tenant resetkeys %R~*": "",
 	} {
 		s, c := serve(t, 2)
 		id := startSlow(t, login(t, s, "tenant", "~* +@all"))

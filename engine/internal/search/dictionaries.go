@@ -17,12 +17,12 @@ import (
 // spellingCommands are FT.SPELLCHECK and those of its dictionaries. A dictionary is no key: it is a definition of a database, beside
 // those of the indexes, and exists while it has a word.
 var spellingCommands = []engine.Command{{
-	Name: "FT.DICTADD", Arity: -3, Run: forgiving(dictionaryAdd), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT.DICTADD", Arity: -3, Run: forgiving(dictionaryAdd), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares: engine.Always, Level: engine.AtLevel(topology.SixthLevel),
 	Summary: "Adds words to a dictionary for FT.SPELLCHECK.",
 	Since:   "1.4.0", Complexity: "O(N log N) with the number of words", Syntax: "dictionary word [word ...]",
 }, {
-	Name: "FT.DICTDEL", Arity: -3, Run: dictionaryDelete, Scope: engine.ScopeAll, Flags: defines, Databases: selected,
+	Name: "FT.DICTDEL", Arity: -3, Run: dictionaryDelete, Scope: engine.ScopeAll, Flags: defines, Categories: onlySearch, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "Removes words from a dictionary.",
 	Since:   "1.4.0", Complexity: "O(N log N) with the number of words", Syntax: "dictionary word [word ...]",

@@ -12,12 +12,12 @@ import (
 // repeatables are the forms in which a Redis sends changes of definitions to its replicas and its AOF. Each does nothing if its
 // change is there already. The effect is the ordinary command.
 var repeatables = []engine.Command{{
-	Name: "FT._CREATEIFNX", Arity: -3, Run: forgiving(unless(hasIndex, "FT.CREATE", create)), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT._CREATEIFNX", Arity: -3, Run: forgiving(unless(hasIndex, "FT.CREATE", create)), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares: engine.Always, Level: levelOfIndex,
 	Summary: "FT.CREATE, unless the index exists.",
 	Since:   "2.0.0", Complexity: "O(1). The existing keys are indexed in the background", Syntax: "index:string argument [argument ...]",
 }, {
-	Name: "FT._ALTERIFNX", Arity: -5, Run: forgiving(unless(hasField, "FT.ALTER", alter)), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT._ALTERIFNX", Arity: -5, Run: forgiving(unless(hasField, "FT.ALTER", alter)), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "FT.ALTER, unless the index has the first of the fields.",
 	Since:   "2.0.0", Complexity: "O(1). The existing keys are indexed in the background",
@@ -33,12 +33,12 @@ var repeatables = []engine.Command{{
 	Summary: "FT.DROP, if the index exists.",
 	Since:   "2.0.0", Complexity: "O(N) with the number of documents that are deleted", Syntax: "index:string [KEEPDOCS]",
 }, {
-	Name: "FT._ALIASADDIFNX", Arity: 3, Run: forgiving(unless(hasAlias, "FT.ALIASADD", aliasAdd)), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT._ALIASADDIFNX", Arity: 3, Run: forgiving(unless(hasAlias, "FT.ALIASADD", aliasAdd)), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "FT.ALIASADD, unless the alias exists.",
 	Since:   "2.0.0", Complexity: "O(1)", Syntax: "alias index:string",
 }, {
-	Name: "FT._ALIASDELIFX", Arity: 2, Run: unless(lacksAlias, "FT.ALIASDEL", aliasDelete), Scope: engine.ScopeAll, Flags: defines, Databases: selected,
+	Name: "FT._ALIASDELIFX", Arity: 2, Run: unless(lacksAlias, "FT.ALIASDEL", aliasDelete), Scope: engine.ScopeAll, Flags: defines, Categories: onlySearch, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "FT.ALIASDEL, if the alias exists.",
 	Since:   "2.0.0", Complexity: "O(1)", Syntax: "alias",

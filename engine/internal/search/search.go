@@ -14,6 +14,8 @@ const (
 	// A change of a definition takes all turns, which gives its effect one place in the logs of all shards. No script could undo it.
 	defines = engine.Write | engine.NoScript
 	queries = engine.Read | engine.Long
+	// As in Redis, no category but @search grants a command that defines something.
+	onlySearch = "-write -slow"
 
 	perMatch = "O(N) with the number of documents that the most selective condition leaves"
 )
@@ -22,7 +24,7 @@ var selected = engine.DatabaseSpec{Selected: true}
 
 // Family is the table of the commands of search. Since names the version of Redis' search module.
 var Family = engine.Family{Name: familyName, Module: "search", Attach: attach, Commands: slices.Concat([]engine.Command{{
-	Name: "FT.CREATE", Arity: -3, Run: create, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT.CREATE", Arity: -3, Run: create, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares: engine.Always, Level: levelOfIndex,
 	Summary: "Makes an index of hashes or JSON documents.",
 	Since:   "1.0.0", Complexity: "O(1). The existing keys are indexed in the background",
@@ -30,7 +32,7 @@ var Family = engine.Family{Name: familyName, Module: "search", Attach: attach, C
 		"[LANGUAGE_FIELD language-field] [SCORE score] [SCORE_FIELD score-field] [PAYLOAD_FIELD payload-field] " +
 		"[STOPWORDS count [stopword [stopword ...]]] [SKIPINITIALSCAN] SCHEMA field [field ...]",
 }, {
-	Name: "FT.ALTER", Arity: -5, Run: alter, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT.ALTER", Arity: -5, Run: alter, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "Adds fields to an index.",
 	Since:   "1.0.0", Complexity: "O(1). The existing keys are indexed in the background",
@@ -47,22 +49,22 @@ var Family = engine.Family{Name: familyName, Module: "search", Attach: attach, C
 	Since:   "1.0.0", Complexity: "O(N) with the number of documents that are deleted", Syntax: "index:string [KEEPDOCS]",
 	Deprecated: "2.0.0", Replacement: "`FT.DROPINDEX`",
 }, {
-	Name: "FT.ALIASADD", Arity: 3, Run: aliasAdd, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT.ALIASADD", Arity: 3, Run: aliasAdd, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "Gives an index another name.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "alias index:string",
 }, {
-	Name: "FT.ALIASUPDATE", Arity: 3, Run: forgiving(aliasUpdate), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT.ALIASUPDATE", Arity: 3, Run: forgiving(aliasUpdate), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "Gives an index another name, which any other index loses.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "alias index:string",
 }, {
-	Name: "FT.ALIASDEL", Arity: 2, Run: aliasDelete, Scope: engine.ScopeAll, Flags: defines, Databases: selected,
+	Name: "FT.ALIASDEL", Arity: 2, Run: aliasDelete, Scope: engine.ScopeAll, Flags: defines, Categories: onlySearch, Databases: selected,
 	Shares:  engine.Always,
 	Summary: "Removes an alias.",
 	Since:   "1.0.0", Complexity: "O(1)", Syntax: "alias",
 }, {
-	Name: "FT._LIST", Arity: 1, Session: list, Flags: engine.Read, Databases: selected,
+	Name: "FT._LIST", Arity: 1, Session: list, Flags: engine.Read, Categories: "-read admin", Databases: selected,
 	Summary: "Returns the names of the database's indexes.",
 	Since:   "2.0.0", Complexity: "O(N) with the number of indexes",
 }, {

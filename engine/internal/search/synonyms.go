@@ -17,7 +17,7 @@ import (
 // synonymCommands change only the definition of an index. A query expands its words (query/synonyms.go), so no document is indexed
 // again.
 var synonymCommands = []engine.Command{{
-	Name: "FT.SYNUPDATE", Arity: -4, Run: forgiving(synonymUpdate), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Databases: selected,
+	Name: "FT.SYNUPDATE", Arity: -4, Run: forgiving(synonymUpdate), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
 	Shares: engine.Always, Level: engine.AtLevel(topology.SixthLevel),
 	Summary: "Adds words to a group of synonyms.",
 	Since:   "1.2.0", Complexity: "O(N) with the number of words", Syntax: "index:string group [SKIPINITIALSCAN] word [word ...]",

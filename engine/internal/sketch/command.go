@@ -21,6 +21,8 @@ var (
 	readKey    = engine.OneKey("RO access")
 	updatedKey = engine.OneKey("RW update")
 	createdKey = engine.OneKey("RW insert")
+	// readAndUpdatedKey is for a write that answers counts or items.
+	readAndUpdatedKey = engine.OneKey("RW access update")
 )
 
 // quickBytesMax is how much of a body a command may fill, copy or search on an event loop.

@@ -25,7 +25,7 @@ var countMinFamily = engine.Family{Name: "cms", Commands: []engine.Command{{
 	Summary: "Creates an empty count-min sketch for an error, as a share of all counts, and the probability of a larger error.",
 	Since:   "2.0.0", Complexity: "O(N) with the number of cells", Syntax: "key error:double probability:double",
 }, {
-	Name: "CMS.INCRBY", Arity: -4, Run: countMinIncrement, Flags: writes, Keys: updatedKey,
+	Name: "CMS.INCRBY", Arity: -4, Run: countMinIncrement, Flags: writes, Keys: readAndUpdatedKey,
 	Summary: "Adds to the counts of items in a count-min sketch.",
 	Since:   "2.0.0", Complexity: "O(D) for each item, with the depth", Syntax: "key pair(item increment:integer) [pair(item increment:integer) ...]",
 }, {

@@ -18,11 +18,11 @@ var topKFamily = engine.Family{Name: "topk", Commands: []engine.Command{{
 	Summary: "Creates an empty list of the k most frequent items.",
 	Since:   "2.0.0", Complexity: "O(N) with k and the number of buckets", Syntax: "key k:integer sizes[width:integer depth:integer decay:double]",
 }, {
-	Name: "TOPK.ADD", Arity: -3, Run: topKAdd, Flags: writes, Keys: updatedKey,
+	Name: "TOPK.ADD", Arity: -3, Run: topKAdd, Flags: writes, Keys: readAndUpdatedKey,
 	Summary: "Counts items once each, and returns the items that leave the top-k list.",
 	Since:   "2.0.0", Complexity: "O(D + K) for each item, with the depth and k", Syntax: "key item [item ...]",
 }, {
-	Name: "TOPK.INCRBY", Arity: -4, Run: topKIncrement, Flags: writes, Keys: updatedKey,
+	Name: "TOPK.INCRBY", Arity: -4, Run: topKIncrement, Flags: writes, Keys: readAndUpdatedKey,
 	Summary: "Adds to the counts of items, and returns the items that leave the top-k list.",
 	Since:   "2.0.0", Complexity: "O(D + K) for each item, with the depth and k", Syntax: "key pair(item increment:integer) [pair(item increment:integer) ...]",
 }, {

@@ -1,0 +1,104 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"hyperkv/engine/users"
+)
+
+// Subscriptions, MONITOR and the replication stream go on after the command that has begun them. A connection that has one of
+// them is closed when its user may no longer have it: after a change of the user's rules, and after a login as another user.
+// Keyspace events and invalidations are judged one by one instead; see eventsubject.go and trackingclient.go.
+
+// feeds are the flags of a session that is sent the commands of all clients, with the commands of which its user needs one.
+var feeds = [...]struct {
+	flag     uint32
+	commands []string
+}{{flagMonitor, []string{"monitor"}}, {flagReplica, []string{"psync", "sync"}}}
+
+// hasForbiddenFeed reports whether a session has one of the feeds that its user may not begin now. Safe for concurrent use.
+func hasForbiddenFeed(s *Session) bool {
+	mayRun := func(name string) bool {
+		c := s.engine.Table.Find(name)
+		return c != nil && s.engine.MayRun(s.Account(), c, [][]byte{[]byte(name)}) == nil
+	}
+	for _, feed := range feeds {
+		if s.info.flags.Load()&feed.flag != 0 && !slices.ContainsFunc(feed.commands, mayRun) {
+			return true
+		}
+	}
+	return false
+}
+
+// killIfForbidden ends the connection of a client that is sent something which its user may not read. By whoever may call Subscribe.
+func killIfForbidden(s, by *Session) {
+	if s.suspended == waitTransaction && by == nil { // which owns the subscriptions
+		time.AfterFunc(unblockRetry, func() { s.post(func() { killIfForbidden(s, nil) }) })
+		return
+	}
+	account := s.Account()
+	if account == nil || s.info.flags.Load()&flagsOfPushes == 0 || s.closed {
+		return
+	}
+	forbidden := hasForbiddenFeed(s)
+	for kind := range ChannelKind(channelKinds) {
+		forbidden = forbidden || slices.ContainsFunc(s.Subscriptions(kind), func(name string) bool {
+			return !account.User().MayHear([]byte(name), kind == Pattern)
+		})
+	}
+	if forbidden {
+		s.Kill(by)
+	}
+}
+
+// revoke ends the connections of a user's clients, or with nil of all clients, that are sent what their users may no longer read.
+// losesChannels is false if the subscriptions need no look.
+func (a *Accounts) revoke(by *Session, of *users.Account, losesChannels bool) {
+	var clients []*Session
+	if of == nil {
+		clients = a.engine.Clients()
+	} else {
+		clients = a.engine.clients.of(of)
+	}
+	hasSubscribers := false
+	for _, s := range clients {
+		switch {
+		case s.Account() == nil:
+		case hasForbiddenFeed(s):
+			s.Kill(by)
+		case !losesChannels || !s.isSubscriber():
+		case s == by:
+			hasSubscribers = true
+			killIfForbidden(s, by)
+		default:
+			hasSubscribers = true
+			s.post(func() { killIfForbidden(s, nil) })
+		}
+	}
+	if hasSubscribers {
+		// The loops come to it when they can, and find those as well who subscribe at this moment.
+		// Whoever is there already hears nothing from now on.
+		a.engine.channels.dismiss(by, of)
+	}
+}
+
+// dismiss kills the subscribers, but for one, who listen to what their users may not hear.
+func (c *channels) dismiss(but *Session, of *users.Account) {
+	for kind := range c.tables {
+		c.tables[kind].each(func(channel *channel) {
+			for a := channel.first.Load(); a != nil; a = a.next.Load() {
+				a.mu.Lock()
+				sessions := slices.Clone(a.sessions)
+				a.mu.Unlock()
+				for _, s := range sessions {
+					account := s.info.account.Load()
+					if s != but && account != nil && (of == nil || account == of) && !s.Killed() &&
+						!account.User().MayHear([]byte(channel.name), ChannelKind(kind) == Pattern) {
+						s.Kill(but)
+					}
+				}
+			}
+		})
+	}
+}
