@@ -342,12 +342,15 @@ func (s *Session) Login(account *users.Account) {
 func (s *Session) arrive() {
 	s.engine.clients.setAccount(s, s.engine.Accounts.Default())
 	s.cluster.noteLogin(false)
-	s.authenticated = s.engine.Accounts.Free()
+	s.authenticated = s.engine.Accounts.Free() && s.refuseStranger() == nil
 }
 
 // identify makes the client the first of these users who is there and may log in. If nobody is, it
 // stays the default user. An error means that the user has too many connections.
 func (s *Session) identify(names []string) error {
+	if len(names) > 0 && s.refuseStranger() != nil {
+		return nil
+	}
 	for _, name := range names {
 		if account := s.engine.Accounts.Find(name); account != nil && account.User().Enabled() {
 			return s.TryLogin(account)

@@ -97,7 +97,7 @@ func (cs *clusterSession) reviewLogin(freshness topology.Freshness) (stays bool)
 	login, user := &cs.login, s.info.account.Load().User()
 	changed := user != login.user && user.String() != login.user.String()
 	switch {
-	case changed && login.used, s.refuseStranger() != nil:
+	case changed && login.used, s.authenticated && s.refuseStranger() != nil:
 		return false
 	case !login.used && (changed || freshness == topology.Current):
 		s.arrive()

@@ -98,7 +98,7 @@ type gateRule struct {
 // have a row for each order.
 var gateRules = [...]gateRule{
 	{rule: ruleProtected, callers: byClient, only: Protected, refuse: attempt.checkProtected},
-	{rule: ruleLogin, callers: byClient, except: NoAuth, refuse: attempt.checkLogin},
+	{rule: ruleLogin, callers: byClient, refuse: attempt.checkLogin},
 	{rule: ruleNoMulti, callers: byClient, only: NoMulti, refuse: refuseWith(errNoMulti)},
 	{rule: rulePermission, callers: byClient, refuse: attempt.checkPermission},
 	{rule: ruleScriptPermission, callers: byAnyScript, refuse: attempt.checkScriptPermission},
@@ -332,10 +332,19 @@ func (a attempt) checkProtected() error {
 }
 
 func (a attempt) checkLogin() error {
-	if s := a.session; !s.authenticated {
-		if !a.engine.Accounts.Free() {
-			return resp.ErrNoAuth
-		}
+	s := a.session
+	if s.authenticated || a.command.fullName == "cluster|proxy" {
+		return nil
+	}
+	if err := s.refuseStranger(); err != nil {
+		s.CloseAfterReply()
+		return err
+	}
+	switch {
+	case a.flags&NoAuth != 0:
+	case !a.engine.Accounts.Free():
+		return resp.ErrNoAuth
+	default:
 		s.authenticated = true // the password was taken away meanwhile
 	}
 	return nil

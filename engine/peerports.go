@@ -2,9 +2,19 @@ package engine
 
 import "hyperkv/internal/config"
 
-// BypassedBy reports whether users limit what clients may do, while the port for nodes or for sites takes anybody.
+// BypassedBy reports whether a client without a password may not do everything, while the port for nodes or for sites asks for no
+// secret. That port then admits no newcomer.
 func (a *Accounts) BypassedBy(port config.PeerPort) bool {
-	return port.TakesAnybody(a.engine.config) && (!a.Free() || !a.Default().User().Everything() || a.Count() > 1)
+	return port.TakesAnybody(a.engine.config) && (!a.Free() || !a.Default().User().Everything())
+}
+
+// FullAccessPassword returns requirepass if a client that knows it may do everything, and otherwise "".
+func (a *Accounts) FullAccessPassword() string {
+	password, u := a.engine.Params.String("requirepass"), a.Default().User()
+	if u.Everything() && u.Accepts([]byte(password)) {
+		return password
+	}
+	return ""
 }
 
 // warnOfPeerPorts warns once: at the start, or when users arrive from a command or from the cluster.

@@ -12,12 +12,16 @@ const errProtectedMode = resp.Error("DENIED Redis is running in protected mode b
 	"4) Setup a an authentication password for the default user. " +
 	"NOTE: You only need to do one of the above things in order for the server to start accepting connections from the outside.")
 
-// refuseStranger refuses a client of another machine while anybody could be the default user, if
-// protected_mode is on.
+// refuseStranger refuses a client of another machine while anybody could be the default user, if protected_mode is on. A client
+// with a certificate is no stranger, and neither is another node that forwards commands.
+//
+// A single server refuses the connection. A cluster node cannot tell another node from a client before the first command, so there
+// a stranger begins without a login, and the gate refuses that command.
 func (s *Session) refuseStranger() error {
-	e := s.engine
-	if e.Params.Bool("protected-mode") && e.Accounts.Default().User().NoPassword() && !s.Local() && !s.info.conn.Near {
-		return errProtectedMode
+	e, conn := s.engine, &s.info.conn
+	if !e.Accounts.Default().User().NoPassword() || conn.Near || s.Local() || !e.Params.Bool("protected-mode") ||
+		s.info.deputy.Load() || conn.TLS && !conn.Relayed && e.Params.String("tls-auth-clients") == "yes" {
+		return nil
 	}
-	return nil
+	return errProtectedMode
 }

@@ -35,7 +35,8 @@ func TestProtectedMode(t *testing.T) {
 		}
 	}
 	const elsewhere = "192.0.2.1:5000"
-	f(elsewhere, false, true)
+	f(elsewhere, false, false)
+	f(elsewhere, false, true, "protected_mode", "no")
 	f(elsewhere, false, false, "protected_mode", "yes")
 	f("127.0.0.1:5000", false, true, "protected_mode", "yes")
 	f("[::1]:5000", false, true, "protected_mode", "yes")

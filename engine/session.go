@@ -183,7 +183,10 @@ func (l *Loop) Open(out Outlet, conn ConnInfo) (*Session, error) {
 		s.setFlag(flagUnix, true)
 	}
 	s.arrive()
-	err := s.refuseStranger()
+	var err error
+	if !s.authenticated && (e.cluster == nil || conn.Relayed) {
+		err = s.refuseStranger()
+	}
 	if err == nil {
 		err = e.clients.add(s, e.ConnectionsMax())
 	}

@@ -21,7 +21,9 @@ type Options struct {
 	Cluster, Password string
 	PreviousPassword  string // see peer.Options
 	PasswordOptional  bool   // see peer.Options
-	Rules             topology.Rules
+	// Lock, if set, returns what a node that is no member has to pass at present, or nil.
+	Lock  func() *peer.Lock
+	Rules topology.Rules
 	// DefaultTimeout says that nobody has set the election timeout of the Rules, so that a cluster's higher one replaces it.
 	DefaultTimeout bool
 	// Known is the topology that the Host has kept last, nil if there is none.
@@ -124,7 +126,7 @@ func New(o Options) *Node {
 	n.links.report.Store(new(topology.Links))
 	n.network = peer.New(peer.Options{
 		ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger,
-		PreviousPassword: o.PreviousPassword, PasswordOptional: o.PasswordOptional,
+		PreviousPassword: o.PreviousPassword, PasswordOptional: o.PasswordOptional, LockFor: n.lockFor,
 		Misdirected: func() { n.quietRounds.Store(0) }, Refused: n.noteRefusedCaller,
 	})
 	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})

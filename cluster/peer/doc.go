@@ -9,5 +9,6 @@
 // the listener and the dialer that are handed in do that. While the connection for bulk cannot be made, all calls
 // share the other one.
 //
-// Start with Network in network.go. The first messages are in handshake.go, all others in wire.go.
+// Start with Network in network.go. The first messages are in handshake.go, all others in wire.go. newcomers.go has
+// what protects a port without a password.
 package peer

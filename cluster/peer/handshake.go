@@ -33,8 +33,10 @@ type note struct {
 	Nonce   string `json:"nonce,omitempty"`
 	// Instance is that of Options. The first release neither sends nor reads it, so the proofs do not cover it.
 	Instance string `json:"instance,omitempty"`
-	Proof    []byte `json:"proof,omitempty"`
-	Refusal  string `json:"refusal,omitempty"`
+	// PasswordOptional is that of Options.
+	PasswordOptional bool   `json:"password_optional,omitempty"`
+	Proof            []byte `json:"proof,omitempty"`
+	Refusal          string `json:"refusal,omitempty"`
 }
 
 const (
@@ -54,7 +56,10 @@ var (
 )
 
 func (n *Network) greeting(to string) note {
-	return note{Oldest: version, Newest: version, Cluster: n.o.Cluster, From: n.o.ID, To: to, Nonce: rand.Text(), Instance: n.o.Instance}
+	return note{
+		Oldest: version, Newest: version, Cluster: n.o.Cluster, From: n.o.ID, To: to, Nonce: rand.Text(),
+		Instance: n.o.Instance, PasswordOptional: n.o.PasswordOptional,
+	}
 }
 
 // check says what is wrong with another node's greeting; anybody says that the caller takes whoever answers.
@@ -146,21 +151,22 @@ func (n *Network) admit(conn net.Conn) (Identity, error) {
 	if caller.Cluster == n.o.Cluster && caller.To != "" && caller.To != n.o.ID && n.o.Misdirected != nil {
 		n.o.Misdirected()
 	}
-	if err := n.check(caller, caller.To == ""); err != nil {
+	seen, passwords, refusal := n.towards(caller)
+	if err := seen.check(caller, caller.To == ""); err != nil {
 		return Identity{}, n.refuse(conn, caller, err)
 	}
-	callee := n.greeting(caller.From)
+	callee := seen.greeting(caller.From)
 	last, err := exchange(conn, callee)
 	if err != nil {
 		return Identity{}, err
 	}
-	for _, password := range n.passwords() {
+	for _, password := range passwords {
 		if hmac.Equal(last.Proof, proof(password, "caller", caller, callee)) {
 			err = writeNote(conn, note{Proof: proof(password, "callee", caller, callee)})
 			return Identity{caller.From, caller.Instance}, errors.Join(err, conn.SetDeadline(time.Time{}))
 		}
 	}
-	return Identity{}, n.refuse(conn, caller, errPassword)
+	return Identity{}, n.refuse(conn, caller, refusal)
 }
 
 func (n *Network) refuse(conn net.Conn, caller note, why error) error {

@@ -17,6 +17,8 @@ type Options struct {
 	PreviousPassword string
 	// PasswordOptional does the same for no password at all.
 	PasswordOptional bool
+	// LockFor, if set, returns the Lock that a caller has to pass, or nil.
+	LockFor func(caller Identity) *Lock
 	// Dial connects to where a node is at present.
 	Dial func(ctx context.Context, id string) (net.Conn, error)
 	// Handle answers a request, whose bytes it may keep. Many run at once; ctx ends with the connection.

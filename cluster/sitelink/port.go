@@ -18,6 +18,8 @@ type Options struct {
 	Password string
 	// PreviousPassword, if set, is accepted too, and is tried with a site that refuses the Password.
 	PreviousPassword string
+	// LocksOut, if set, reports whether a caller with an Instance is refused because there is no Password; see peer.Lock.
+	LocksOut func(instance string) bool
 	// ClientTLS and ServerTLS are how it is spoken at present; nil for not at all.
 	ClientTLS, ServerTLS func() *tls.Config
 	// Source, if set, is the local address of new connections.
@@ -34,11 +36,18 @@ const protocol = "sites, version 1"
 const idPrefix = "site "
 
 func (o *Options) peer() peer.Options {
-	options := peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password, PreviousPassword: o.PreviousPassword}
+	options := peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password, PreviousPassword: o.PreviousPassword, LockFor: o.lockFor}
 	if o.Instance != nil {
 		options.Instance = o.Instance()
 	}
 	return options
+}
+
+func (o *Options) lockFor(caller peer.Identity) *peer.Lock {
+	if o.LocksOut == nil || !o.LocksOut(caller.Instance) {
+		return nil
+	}
+	return &peer.Lock{Refusal: "the clients of the called site need a password, so a new link needs one too: give all sites a site_password"}
 }
 
 // Dial connects to a site at an address.

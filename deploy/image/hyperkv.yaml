@@ -3,8 +3,6 @@
 
 # IPv4, and IPv6 where the container has it.
 host: "* -::*"
-# Until there is a password, clients outside the container are refused, and told why.
-protected_mode: yes
 metrics_host: "0.0.0.0"
 cluster_port: 7000
 

@@ -59,6 +59,7 @@ type identity struct {
 	// These are guarded by peers.mu.
 	answered   bool
 	instance   string // that has answered last
+	admitted   string // the instance that was given changes last
 	callers    map[*sitelink.Conn]struct{}
 	warnedLast time.Time
 	// recovered is the instance, without its mark, that has last shown a recovery, and recoveredAt its highest epoch.
@@ -187,4 +188,20 @@ func (ps *peers) warnOfDuplicate(site int, from net.Addr) {
 		ps.log.Warn("a second server with the same site_id was refused: stop it, or give it a site_id of its own",
 			"site", site, "from", from.String(), "site_peers", strings.Join(p.addresses, ","))
 	}
+}
+
+func (ps *peers) noteAdmitted(conn *sitelink.Conn) {
+	defer ps.lock()()
+	ps.all[conn.Site].identity.admitted = conn.Instance
+}
+
+// hasAdmitted reports whether an instance is the one that has called last for some peer.
+func (ps *peers) hasAdmitted(instance string) bool {
+	defer ps.lock()()
+	for site := range ps.all {
+		if instance != "" && ps.all[site].identity.admitted == instance {
+			return true
+		}
+	}
+	return false
 }

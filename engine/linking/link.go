@@ -315,6 +315,7 @@ func (s *Site) serve(conn *sitelink.Conn) {
 		return
 	}
 	defer leave()
+	s.peers.noteAdmitted(conn)
 	for _, d := range s.desksNow() {
 		if given := wanted.And(d.partitions); !given.IsEmpty() {
 			l, close := d.newLink(reach, conn)

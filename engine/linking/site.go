@@ -79,7 +79,7 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	if s.links.PreviousPassword = p.String("site_password_previous"); s.links.PreviousPassword != "" {
 		s.log.Warn("site_password_previous is accepted too: remove it once all sites have the new site_password")
 	}
-	s.links.Source = p.SourceAddress
+	s.links.Source, s.links.LocksOut = p.SourceAddress, s.locksOut
 	s.links.Instance = func() string { return s.instance(o) }
 	if p.Bool("site_tls") {
 		s.links.ClientTLS, s.links.ServerTLS = o.ClientTLS, o.ServerTLS
@@ -133,13 +133,19 @@ func (s *Site) guard(h config.ListenHost) error {
 	switch tls := s.links.ServerTLS != nil; {
 	case tls && p.String("tls-ca-cert-file")+p.String("tls-ca-cert-dir") == "":
 		return errors.New("site_tls needs tls_ca: sites show each other certificates of that authority")
-	case tls || s.links.Password != "" || h.Local():
-	case s.engine.Config().KeepsClientsOut(p):
-		return errors.New("anybody who reaches site_port could read all data: set site_password or site_tls")
-	default:
-		s.log.Warn("anybody who reaches site_port can read all data, whatever passwords clients are given later: set site_password")
+	case tls || s.links.Password != "":
+	case s.engine.Accounts.BypassedBy(config.SitePort), !h.Local() && s.engine.Config().KeepsClientsOut(p):
+		return errors.New("anybody who reaches site_port could read all data: set site_password or site_tls" + config.OpenPortRemedy)
+	case !h.Local():
+		s.log.Warn("anybody who reaches site_port can read all data: set site_password")
 	}
 	return nil
+}
+
+// locksOut is sitelink.Options.LocksOut. Once clients need a password, a port without one admits only the servers that it has had as
+// peers. A server that restarts is a newcomer.
+func (s *Site) locksOut(instance string) bool {
+	return s.engine.Accounts.BypassedBy(config.SitePort) && !s.peers.hasAdmitted(instance)
 }
 
 // greetingMax is how many connections may be in their handshake. Further ones wait in the backlog of the port.

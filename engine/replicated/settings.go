@@ -27,7 +27,7 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 	passwordOptional, _ := c.Securing()
 	return node.Options{
 		Self: topology.Node{ID: d.files.identity.id(), Card: card, Brings: d.files.brings}, Cluster: c.ClusterName, Password: d.password(),
-		PreviousPassword: p.String("cluster_password_previous"), PasswordOptional: passwordOptional,
+		PreviousPassword: p.String("cluster_password_previous"), PasswordOptional: passwordOptional, Lock: d.lock,
 		Rules: topology.Rules{
 			Shards: int(p.Int("cluster_shards")), Replicas: c.ReplicationFactor, CrossSlot: p.Bool("cluster_allow_cross_slot"),
 			Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 
+	"hyperkv/cluster/peer"
 	"hyperkv/internal/config"
 	"hyperkv/internal/rawconn"
 )
@@ -52,11 +53,29 @@ func (d *Dataset) guard(h config.ListenHost) error {
 		return errors.New("tls_cluster needs tls_ca: nodes show each other certificates of that authority")
 	case d.secure || d.password() != "" || h.Local():
 	case d.o.Config.KeepsClientsOut(p):
-		return errors.New("anybody who reaches cluster_port could read and write all data: set cluster_password or tls_cluster")
+		return errors.New("anybody who reaches cluster_port could read and write all data: set cluster_password or tls_cluster" + config.OpenPortRemedy)
 	default:
-		d.log.Warn("anybody who reaches cluster_port can read and write all data, whatever passwords clients are given later: set cluster_password")
+		d.log.Warn("anybody who reaches cluster_port can read and write all data: set cluster_password")
 	}
 	return nil
+}
+
+// lock is node.Options.Lock.
+func (d *Dataset) lock() *peer.Lock {
+	accounts := d.engine.Accounts
+	if !accounts.BypassedBy(config.NodePort) {
+		return nil
+	}
+	lock := &peer.Lock{Password: accounts.FullAccessPassword(), Refusal: "the cluster's clients need a password, so a new node needs one too: "}
+	switch {
+	case d.password() != "":
+		lock.Refusal += "give it the cluster_password"
+	case lock.Password != "":
+		lock.Refusal += `start it with the clients' password in cluster_password, and with cluster_securing set to "password"`
+	default:
+		lock.Refusal += "give all nodes a cluster_password, by way of cluster_securing"
+	}
+	return lock
 }
 
 // serverTLS asks a node for its certificate, whatever is asked of clients.

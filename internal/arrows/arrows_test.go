@@ -75,7 +75,7 @@ var allowed = []struct {
 	{"engine/durable", []string{"engine/internal/indexes", "engine/internal/keyless", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
-	{"engine/replicated", []string{"engine/internal/indexes", "engine/internal/keyless", "engine/internal/clusternode", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group",
+	{"engine/replicated", []string{"engine/internal/indexes", "engine/internal/keyless", "engine/internal/clusternode", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group", "cluster/peer",
 		"engine/tiering", "persist/backend", "persist/raftlog", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
@@ -99,7 +99,7 @@ var allowed = []struct {
 	{"engine/internal/keyless", []string{"engine", "engine/internal/indexes", "internal/rdb"}},
 	// What keys and snapshots share: values in the format of RDB files.
 	{"engine/values", []string{"engine/internal/datatype", "shard", "shard/keyspace", "shard/object", "internal/rdb"}},
-	{"engine/keys", []string{"engine/internal/indexes", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/keys", []string{"engine/users", "engine/internal/indexes", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"engine/streams", []string{"engine/internal/datatype", "engine", "shard", "shard/object", "resp", "internal/..."}},
 	{"engine/snapshot", []string{"engine/internal/keyless", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	// What comes from Redis and goes there; snapshots are what it writes.

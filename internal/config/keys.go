@@ -118,8 +118,8 @@ func ownKeys() []Key {
 		{Name: "enable_module_command", Section: secAccess, Redis: "enable-module-command", Default: "no", Immutable: true, Effect: Stored, syntax: guard,
 			field:   func(c *Config) any { return &c.EnableModuleCommand },
 			Meaning: "Who may use MODULE. HyperKV loads no modules."},
-		{Name: "protected_mode", Section: secAccess, Redis: "protected-mode", Default: "no", syntax: yesNo{},
-			Meaning: "Refuse remote clients while the default user has no password."},
+		{Name: "protected_mode", Section: secAccess, Redis: "protected-mode", Default: "yes", syntax: yesNo{},
+			Meaning: "Refuse remote clients without a certificate while the default user has no password."},
 
 		{Name: "worker_threads", Section: secEngine, Also: "shards", Default: "0", Immutable: true, syntax: integer{max: 1024},
 			field:   func(c *Config) any { return &c.WorkerThreads },

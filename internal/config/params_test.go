@@ -431,7 +431,6 @@ func TestAgreesWithRedis(t *testing.T) {
 	different := map[string]string{
 		"dir": "set by the test", "port": "set by the test", "enable-debug-command": "set by the test",
 		"always-show-logo":     "reported as it came out, not as it was set",
-		"protected-mode":       "off unless a redis.conf is read",
 		"appendonly":           "data is kept unless told otherwise",
 		"lazyfree-lazy-expire": "on since Valkey 8", "lazyfree-lazy-server-del": "on since Valkey 8",
 		"aof-disable-auto-gc": "hidden since 7.2", "disable-thp": "nothing here copies pages, which is why Redis does without huge ones",

@@ -38,6 +38,9 @@ func (c *Config) KeepsClientsOut(p *Params) bool {
 	return p.String("users") != "" || p.String("aclfile") != "" || p.Bool("protected-mode") || secure != nil
 }
 
+// OpenPortRemedy ends the error for a port that would be such a way.
+const OpenPortRemedy = `. A server without users that is to be open to its network needs protected_mode set to "no" instead`
+
 // A PeerPort is the port for other nodes or that for other sites, by the names of its settings.
 type PeerPort struct{ port, password, tls string }
 
@@ -66,7 +69,7 @@ func (c *Config) Securing() (password, tls bool) {
 
 // Warning is what is said of a port that TakesAnybody on a server with users.
 func (p PeerPort) Warning() string {
-	return p.port + " is a way around the users: anybody who reaches it, also on loopback, can read and write all data"
+	return p.port + " is a way around the users: it admits no new peer, but cannot tell a known one from an impostor"
 }
 
 // Remedy goes with the Warning.

@@ -252,8 +252,7 @@ func (c *Config) PIDFileIsOptional() bool {
 // protected mode, its default, it serves only its own machine while there is no password: then it is
 // enough to listen there. why says what is not in the file, if anything.
 //
-// Where a file has users, they decide who needs a password, and so protected mode stays on: each
-// client is looked at when it connects.
+// Where a file has users, they decide who needs a password, so each client is looked at when it connects.
 func redisHosts(bind string, given, protected, password bool) (hosts, why string) {
 	if !given {
 		bind, why = "* -::*", "a Redis without bind listens on every address"
@@ -272,15 +271,7 @@ func (l *loader) reachAsRedis() {
 	if err != nil {
 		return // take has told
 	}
-	delete(l.origins, mode)
-	password := l.textOr(Lookup("auth_password"), "") != ""
-	if l.textOr(Lookup("users"), "")+l.textOr(Lookup("aclfile"), "") != "" {
-		password = true
-		l.origins[mode] = Origin{Layer: LayerFile, Where: l.File}
-		if err := l.merged.Load(texts{mode.Name: protected.text}, nil); err != nil {
-			l.mistake(l.origins[mode], mode.Name, "%v", err)
-		}
-	}
+	password := l.textOr(Lookup("auth_password"), "")+l.textOr(Lookup("users"), "")+l.textOr(Lookup("aclfile"), "") != ""
 	_, given := l.origins[host]
 	hosts, why := redisHosts(l.textOr(host, ""), given, protected.num != 0, password)
 	if why == "" {

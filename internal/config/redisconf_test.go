@@ -77,7 +77,7 @@ include DIR/other.conf
 	for _, line := range []string{
 		"port: 7000", `host: "127.0.0.1 -::1"`, "#! syslog_enabled: yes", "#! daemonize: yes", "#! data_dir: /var/lib/redis",
 		"max_memory: 2147483648", `auth_password: "pass \"word\" $${HOME}"`,
-		"save: 900 1 300 10", "users: user alice on", "protected_mode: yes",
+		"save: 900 1 300 10", "users: user alice on",
 		"client_output_buffer_limit: normal 0 0 0 slave 536870912 67108864 60 pubsub 33554432 8388608 60",
 		"hash_max_listpack_entries: 128", "aof_enabled: yes", "aof_fsync_policy: everysec", "#! slowlog_max_len: many",
 		"always_show_logo: yes # has no effect in this version", "appenddirname: my log",
@@ -216,7 +216,7 @@ func TestRedisConfReach(t *testing.T) {
 		t.Helper()
 		path := conf(t, "redis.conf", "port 7000\n"+text)
 		c := load(t, Options{File: path, Flags: commandLine(t, flags...)})
-		if c.Host != hosts || (len(c.Warnings) > 0) != told || c.Text("protected-mode") != "no" {
+		if c.Host != hosts || (len(c.Warnings) > 0) != told || (c.Text("protected-mode") == "no") != strings.Contains(text+strings.Join(flags, " "), "protected-mode no") {
 			t.Errorf("%q with %q: host %q, %q", text, flags, c.Host, c.Warnings)
 		}
 		if len(flags) > 0 {

@@ -63,13 +63,8 @@ func (c *RedisConf) reach(settings map[*Key]redisSetting) (note string) {
 		if protected, err = (yesNo{}).parse(input{text: s.text}); err != nil {
 			return "" // it will be told
 		}
-		delete(settings, mode)
 	}
-	password := settings[Lookup("auth_password")].text != ""
-	if settings[Lookup("users")].text+settings[Lookup("aclfile")].text != "" {
-		password = true
-		settings[mode] = redisSetting{protected.text, Origin{Layer: LayerFile, Where: c.path}}
-	}
+	password := settings[Lookup("auth_password")].text+settings[Lookup("users")].text+settings[Lookup("aclfile")].text != ""
 	bind, given := settings[host]
 	hosts, why := redisHosts(bind.text, given, protected.num != 0, password)
 	if !given {

@@ -220,10 +220,10 @@ func TestDeniedKeysCountOnce(t *testing.T) {
 func TestRightsChangeMeanwhile(t *testing.T) {
 	t.Parallel()
 	for change, want := range map[string]string{
-		"ACL SETUSER tenant -unlink":          "'unlink'",
-		"ACL SETUSER tenant -bulkdel":         "'bulkdel|match'",
-		"ACL SETUSER tenant off":              "disabled or deleted",
-		"ACL DELUSER tenant":                  "disabled or deleted",
+		"ACL SETUSER tenant -unlink":        "'unlink'",
+		"ACL SETUSER tenant -bulkdel":       "'bulkdel|match'",
+		"ACL SETUSER tenant off":            "disabled or deleted",
+		"ACL DELUSER tenant":                "disabled or deleted",
 		"ACL SETUSER tenant resetkeys %R~*": "",
 	} {
 		s, c := serve(t, 2)

@@ -85,7 +85,7 @@ func (c *cluster) newNode(index int) *node {
 	n := &node{t: c.t, name: name, host: host, disk: filepath.Join(c.dir, name), logPath: filepath.Join(c.dir, name+".log")}
 	n.words = slices.Concat(enter, []string{
 		cmp.Or(c.program, serverPath(c.t)), "serve", "--enable-clustering", "--node-id", name, "--host", host, "--port", clientPort, "--metrics-port", "0",
-		"--data-dir", n.dataDir(), "--worker-threads", "2", "--enable-debug-command", "yes", "--auto-aof-rewrite-min-size", "1kb",
+		"--protected-mode", "no", "--data-dir", n.dataDir(), "--worker-threads", "2", "--enable-debug-command", "yes", "--auto-aof-rewrite-min-size", "1kb",
 		"--cluster-shards", strconv.Itoa(shards), "--replication-factor", strconv.Itoa(c.replicas), "--aof-fsync-policy", c.fsync,
 		"--cluster-allow-cross-slot=" + strconv.FormatBool(c.crossSlot),
 	}, c.flags, strings.Fields(*serverFlags))

@@ -61,7 +61,7 @@ func startSites(t *testing.T, counts []int) *sites {
 			hosts++
 			n := &node{t: t, name: name, host: host, disk: filepath.Join(dir, name), logPath: filepath.Join(dir, name+".log")}
 			n.words = append(enter, serverPath(t), "serve", "--node-id", name, "--host", host, "--port", clientPort, "--metrics-port", "0", "--data-dir", n.disk,
-				"--worker-threads", strconv.Itoa(site+1), "--auto-aof-rewrite-min-size", "64kb", "--site-id", strconv.Itoa(site+1))
+				"--protected-mode", "no", "--worker-threads", strconv.Itoa(site+1), "--auto-aof-rewrite-min-size", "64kb", "--site-id", strconv.Itoa(site+1))
 			w.nodes[site] = append(w.nodes[site], n)
 			t.Cleanup(func() {
 				n.kill()

@@ -28,12 +28,39 @@ func (s story) consoleLogin(node int, password string) (status int, text string)
 	return r.StatusCode, string(body)
 }
 
+// The cluster has no cluster_password. Its members stay together, also through a restart.
+func TestLockedClusterAdmitsOnlyNodesWithASecret(t *testing.T) {
+	for name, lock := range map[string]string{"password": "CONFIG SET requirepass new", "user": "ACL SETUSER default resetpass >new"} {
+		t.Run(name, func(t *testing.T) {
+			tell(t, 2, "--replication-factor 2 --cluster-shards 1", func(s story) {
+				admin := s.client(a)
+				admin.expect("SET k private;"+lock, "OK; OK")
+				s.logs(a, "cluster_port is a way around the users")
+				s.Kill(t, b)
+				s.Start(t, b)
+				s.client(b).awaits("AUTH new;GET k", "OK; private")
+
+				for _, flags := range []string{"", "--requirepass new", "--cluster-password wrong --cluster-securing password"} {
+					s.Start(t, c, strings.Fields(flags)...)
+					s.logs(c, "so a new node needs one too")
+					s.Kill(t, c)
+				}
+				if nodes := admin.ask("CLUSTER INFO"); !strings.Contains(nodes, "cluster_known_nodes:2") {
+					t.Fatal(nodes)
+				}
+				admin.expect("CONFIG SET requirepass newer", "OK")
+				s.Start(t, c, "--cluster-password", "newer", "--cluster-securing", "password")
+				s.client(c).awaits("AUTH newer;GET k", "OK; private")
+			})
+		})
+	}
+}
+
 // The first node is stopped while the second one starts, so that the second cannot know the cluster's password.
 func TestJoiningNodeLetsNobodyIn(t *testing.T) {
 	t.Parallel()
-	s := story{t, testkit.StartCluster(t, 1, "--replication-factor", "1", "--cluster-shards", "1")}
+	s := story{t, testkit.StartCluster(t, 1, "--replication-factor", "1", "--cluster-shards", "1", "--cluster-password", "nodes")}
 	s.client(a).expect("CONFIG SET requirepass new;SET k private", "OK; OK")
-	s.logs(a, "cluster_port is a way around the users")
 	s.signal(syscall.SIGSTOP, a)
 	s.Start(t, b)
 	early, loggedIn := s.client(b), s.client(b)
