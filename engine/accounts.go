@@ -335,7 +335,7 @@ func (s *Session) Login(account *users.Account) {
 	s.authenticated = true
 	s.cluster.noteLogin(true)
 	s.tracking.noteLogin()
-	killIfForbidden(s, s)
+	killIfForbidden(s, s) // the rules may have changed since TryLogin has looked
 }
 
 // arrive makes the client the default user, as which it begins.

@@ -5,11 +5,14 @@ import (
 	"time"
 
 	"hyperkv/engine/users"
+	"hyperkv/resp"
 )
 
 // Subscriptions, MONITOR and the replication stream go on after the command that has begun them. A connection that has one of
-// them is closed when its user may no longer have it: after a change of the user's rules, and after a login as another user.
-// Keyspace events and invalidations are judged one by one instead; see eventsubject.go and trackingclient.go.
+// them is closed when its user may no longer have it, and cannot log in as a user who may not. Keyspace events and invalidations are
+// judged one by one instead; see eventsubject.go and trackingclient.go.
+
+const errLoginForbidsPushes resp.Error = "NOPERM This connection subscribes to something that the user may not read. Unsubscribe or RESET first."
 
 // feeds are the flags of a session that is sent the commands of all clients, with the commands of which its user needs one.
 var feeds = [...]struct {
@@ -17,11 +20,11 @@ var feeds = [...]struct {
 	commands []string
 }{{flagMonitor, []string{"monitor"}}, {flagReplica, []string{"psync", "sync"}}}
 
-// hasForbiddenFeed reports whether a session has one of the feeds that its user may not begin now. Safe for concurrent use.
-func hasForbiddenFeed(s *Session) bool {
+// hasForbiddenFeed reports whether a session has one of the feeds that a user may not begin now. Safe for concurrent use.
+func hasForbiddenFeed(s *Session, account *users.Account) bool {
 	mayRun := func(name string) bool {
 		c := s.engine.Table.Find(name)
-		return c != nil && s.engine.MayRun(s.Account(), c, [][]byte{[]byte(name)}) == nil
+		return c != nil && s.engine.MayRun(account, c, [][]byte{[]byte(name)}) == nil
 	}
 	for _, feed := range feeds {
 		if s.info.flags.Load()&feed.flag != 0 && !slices.ContainsFunc(feed.commands, mayRun) {
@@ -31,23 +34,26 @@ func hasForbiddenFeed(s *Session) bool {
 	return false
 }
 
+// hasForbiddenPushes reports whether a session is sent something that a user may not read. By whoever may call Subscribe.
+func hasForbiddenPushes(s *Session, account *users.Account) bool {
+	if account == nil || s.info.flags.Load()&flagsOfPushes == 0 {
+		return false
+	}
+	for kind := range ChannelKind(channelKinds) {
+		if slices.ContainsFunc(s.Subscriptions(kind), func(name string) bool { return !account.User().MayHear([]byte(name), kind == Pattern) }) {
+			return true
+		}
+	}
+	return hasForbiddenFeed(s, account)
+}
+
 // killIfForbidden ends the connection of a client that is sent something which its user may not read. By whoever may call Subscribe.
 func killIfForbidden(s, by *Session) {
 	if s.suspended == waitTransaction && by == nil { // which owns the subscriptions
 		time.AfterFunc(unblockRetry, func() { s.post(func() { killIfForbidden(s, nil) }) })
 		return
 	}
-	account := s.Account()
-	if account == nil || s.info.flags.Load()&flagsOfPushes == 0 || s.closed {
-		return
-	}
-	forbidden := hasForbiddenFeed(s)
-	for kind := range ChannelKind(channelKinds) {
-		forbidden = forbidden || slices.ContainsFunc(s.Subscriptions(kind), func(name string) bool {
-			return !account.User().MayHear([]byte(name), kind == Pattern)
-		})
-	}
-	if forbidden {
+	if hasForbiddenPushes(s, s.Account()) && !s.closed {
 		s.Kill(by)
 	}
 }
@@ -65,7 +71,7 @@ func (a *Accounts) revoke(by *Session, of *users.Account, losesChannels bool) {
 	for _, s := range clients {
 		switch {
 		case s.Account() == nil:
-		case hasForbiddenFeed(s):
+		case hasForbiddenFeed(s, s.Account()):
 			s.Kill(by)
 		case !losesChannels || !s.isSubscriber():
 		case s == by:

@@ -191,8 +191,11 @@ func rejectWith(reply resp.Error) shard.Handler {
 	return func(*shard.Call) error { return shard.Rejected{Reply: reply} }
 }
 
-// TryLogin is Login, unless the user has as many connections as its limit allows.
+// TryLogin is Login, unless the user has as many connections as its limit allows, or may not read what the session is sent.
 func (s *Session) TryLogin(account *users.Account) error {
+	if hasForbiddenPushes(s, account) {
+		return errLoginForbidsPushes
+	}
 	if t := s.engine.tenants.current().users[account]; t != nil {
 		if terms := t.terms.Load(); terms.Connections > 0 && !s.engine.clients.setAccountWithin(s, account, terms.Connections) {
 			t.connectionsRefused.Add(1)

@@ -250,7 +250,7 @@ func TestInvalidationsNameOnlyReadableKeys(t *testing.T) {
 
 func TestFeedsEndWithTheirPermission(t *testing.T) {
 	for _, begin := range []string{"SUBSCRIBE pay", "PSUBSCRIBE pay", "SSUBSCRIBE pay", "MONITOR"} {
-		for _, change := range []string{"AUTH guest -", "HELLO 3 AUTH guest -", "MULTI; AUTH guest -; EXEC", "ACL SETUSER payroll resetchannels -monitor", "AUTH peer -"} {
+		for _, change := range []string{"AUTH guest -", "HELLO 3 AUTH guest -", "MULTI; AUTH guest -; EXEC", "AUTH peer -"} {
 			t.Run(begin+" and "+change, func(t *testing.T) {
 				c := newCache(t, "noeviction")
 				admin := testkit.ConnectTo(t, "tcp", c.Addr)
@@ -261,9 +261,7 @@ func TestFeedsEndWithTheirPermission(t *testing.T) {
 				testkit.Must(t, conn, "HELLO", "3")
 				testkit.Must(t, conn, strings.Fields(begin)...)
 				for line := range strings.SplitSeq(change, "; ") {
-					if strings.HasPrefix(line, "ACL") {
-						testkit.Must(t, admin, strings.Fields(line)...)
-					} else if err := conn.Send(strings.Fields(line)...); err != nil {
+					if err := conn.Send(strings.Fields(line)...); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -272,7 +270,10 @@ func TestFeedsEndWithTheirPermission(t *testing.T) {
 					c.must("PUBLISH", "pay", "salary")
 					c.must("SPUBLISH", "pay", "salary")
 					pushesUntil(t, conn, "salary")
-					return
+					addUser(t, admin, "peer", "resetchannels -monitor")
+				} else {
+					pushesUntil(t, conn, "NOPERM")
+					addUser(t, admin, "payroll", "resetchannels -monitor")
 				}
 				var err error
 				for err == nil {

@@ -85,10 +85,10 @@ func TestOpenConfiguration(t *testing.T) {
 			t.Errorf("%q: %+v", settings, found.all[0])
 		}
 	}
-	f(Warning, "host=0.0.0.0")
-	f(OK, "host=0.0.0.0", "auth_password=secret")
-	f(OK, "host=0.0.0.0", "protected_mode=yes")
-	f(OK, "host=0.0.0.0", "users=user default off")
+	f(Warning, "host=0.0.0.0", "protected_mode=no")
+	f(OK, "host=0.0.0.0", "protected_mode=no", "auth_password=secret")
+	f(OK, "host=0.0.0.0")
+	f(OK, "host=0.0.0.0", "protected_mode=no", "users=user default off")
 }
 
 func TestClockThatIsNotKept(t *testing.T) {

@@ -277,12 +277,12 @@ func TestOpenServerIsNoticed(t *testing.T) {
 		}
 	}
 	f(nil, false)
-	f(map[string]string{"host": "127.0.0.1 ::1 -::1 localhost"}, false)
-	f(map[string]string{"host": "0.0.0.0"}, true)
-	f(map[string]string{"host": "*"}, true)
-	f(map[string]string{"host": "0.0.0.0", "auth_password": "x"}, false)
-	f(map[string]string{"host": "0.0.0.0", "port": "0"}, false)
-	f(map[string]string{"host": "*", "protected_mode": "yes"}, false)
+	f(map[string]string{"host": "127.0.0.1 ::1 -::1 localhost", "protected_mode": "no"}, false)
+	f(map[string]string{"host": "0.0.0.0", "protected_mode": "no"}, true)
+	f(map[string]string{"host": "*", "protected_mode": "no"}, true)
+	f(map[string]string{"host": "0.0.0.0", "auth_password": "x", "protected_mode": "no"}, false)
+	f(map[string]string{"host": "0.0.0.0", "port": "0", "protected_mode": "no"}, false)
+	f(map[string]string{"host": "*"}, false)
 }
 
 // Whoever starts HyperKV in the directory of a Redis learns that it begins with nothing.
