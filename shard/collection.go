@@ -29,10 +29,9 @@ type Collection struct {
 type announced uint8
 
 const (
-	toWatchers announced = 1 << iota
+	toWatchers announced = 1 << iota // and all others who hear of every change
 	toWaiters
-	toOthers // who hear of every change
-	toAll    = toWatchers | toWaiters | toOthers
+	toAll = toWatchers | toWaiters
 )
 
 // collectionsMax is how many collections a call keeps open; the next one reuses
@@ -49,17 +48,9 @@ func (v *Collection) Change() object.MemberObserver {
 	return v.members
 }
 
-// ChangeFor implements object.SelectiveHome: Change for what may be nothing to
-// those who watch the key, or to those who wait for it.
-func (v *Collection) ChangeFor(watchers, waiters bool) object.MemberObserver {
-	whom := toOthers
-	if watchers {
-		whom |= toWatchers
-	}
-	if waiters {
-		whom |= toWaiters
-	}
-	v.beginEdit(whom)
+// ChangeUnawaited implements object.SelectiveHome.
+func (v *Collection) ChangeUnawaited() object.MemberObserver {
+	v.beginEdit(toWatchers)
 	return v.members
 }
 

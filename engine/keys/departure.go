@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"hyperkv/engine"
-	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/values"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/rdb"
@@ -108,7 +107,6 @@ type parcel struct {
 	key, payload []byte
 	deadline     int64
 	watch        *shard.WatchSet
-	unwatched    bool // see datatype.Type.ChangesUnwatched
 	redisOnly    bool // the payload is a hash with field TTLs in Redis' format
 }
 
@@ -221,7 +219,7 @@ func (j *journey) take(key []byte) (p *parcel) {
 		if !ok {
 			return nil
 		}
-		p = &parcel{key: key, payload: payload, deadline: e.Deadline(), unwatched: datatype.Of(e.Type()).ChangesUnwatched}
+		p = &parcel{key: key, payload: payload, deadline: e.Deadline()}
 		p.redisOnly = rdb.Type(payload[0]) == rdb.TypeHashMetadata
 		if !j.copies {
 			client.Watch.Ask(c.Shards()[0])
@@ -351,9 +349,7 @@ func (j *journey) send(p *parcel, replace bool) (sent bool, err error) {
 	if j.peer.Send(command...) != nil {
 		return false, errWriting
 	}
-	if !p.unwatched {
-		p.payload = nil // otherwise settle compares it
-	}
+	p.payload = nil
 	return true, nil
 }
 
@@ -393,7 +389,7 @@ func (j *journey) settle(p *parcel) (moved bool, err error) {
 	defer p.forget()
 	for {
 		paused := false
-		j.onShard(p.key, p.unwatched, &shard.Client{}, func(c *shard.Call) error {
+		j.onShard(p.key, false, &shard.Client{}, func(c *shard.Call) error {
 			if paused, err = j.engine.RefusesChange(); paused || err != nil {
 				return nil
 			}
@@ -403,7 +399,7 @@ func (j *journey) settle(p *parcel) (moved bool, err error) {
 				moved = p.deadline != 0 && p.deadline <= c.Now
 				return nil
 			}
-			if p.watch.Dirty() || p.unwatched && !j.same(c, p) {
+			if p.watch.Dirty() {
 				return nil
 			}
 			c.DB.Delete(p.key, e)
@@ -420,13 +416,6 @@ func (j *journey) settle(p *parcel) (moved bool, err error) {
 		case <-time.After(pausePoll):
 		}
 	}
-}
-
-// same says whether a stream is as it was sent, with its groups: those who watch a stream are
-// not told what is read in it.
-func (j *journey) same(c *shard.Call, p *parcel) bool {
-	payload, ok := j.pack(c, p.key)
-	return ok && bytes.Equal(payload, p.payload)
 }
 
 // follow sends a key again that was changed while it was on its way, until it rests for as long

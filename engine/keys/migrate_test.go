@@ -154,7 +154,7 @@ func TestMigrateWhileOthersWrite(t *testing.T) {
 	}
 }
 
-// Those who watch a stream are not told what its groups read; MIGRATE has to know.
+// MIGRATE notices what the groups of a stream read meanwhile.
 func TestMigrateStreamWhileItIsRead(t *testing.T) {
 	var other testkit.Client
 	acknowledged := false

@@ -429,7 +429,23 @@ func xsetid(c *shard.Call) error {
 	if deleted.IsZero() {
 		deleted = s.MaxDeletedID()
 	}
+	if fewer := s.Added() - added; fewer > 0 && !c.Exact() {
+		c.Effect(c.Args...)
+		lowerEntriesRead(c, &s, fewer)
+	}
 	s.SetMeta(last, deleted, added)
 	c.Event(shard.EventStream, "xsetid", c.Key())
 	return c.Reply.OK()
+}
+
+// lowerEntriesRead keeps the lag of each group while the count of added entries falls. The effects name the new counts, since a
+// replica or node of an earlier version would keep the old ones.
+func lowerEntriesRead(c *shard.Call, s *object.StreamView, fewer int64) {
+	s.EachGroup(func(g *object.StreamGroup) bool {
+		if g.Read() >= 0 {
+			g.SetRead(g.LastID(), max(min(g.Read(), s.Added())-fewer, -1))
+			c.Effect(wordXGroup, wordSetID, c.Key(), g.Name(), idText(c, g.LastID()), wordEntriesRead, c.Int(g.Read()))
+		}
+		return true
+	})
 }

@@ -44,6 +44,8 @@ type episode struct {
 
 // A generator makes the steps of one episode. Owned by one goroutine.
 type generator struct {
+	watches, changesGroups bool // see mayWatchOrChangeGroups
+
 	rand  *rand.Rand
 	forms []form
 	total int   // sum of the weights
@@ -115,6 +117,9 @@ func (g *generator) plain(conn int) ([]string, time.Duration) {
 		if !ok {
 			continue
 		}
+		if !g.mayWatchOrChangeGroups(strings.ToUpper(args[0])) {
+			continue
+		}
 		switch strings.ToUpper(args[0]) {
 		case "CLIENT":
 			if len(args) > 3 && strings.EqualFold(args[1], "KILL") && strings.EqualFold(args[2], "NAME") {
@@ -135,6 +140,17 @@ func (g *generator) plain(conn int) ([]string, time.Duration) {
 		}
 		return args, fuse
 	}
+}
+
+// groupChanges are the commands that change a stream without the reference's WATCH noticing.
+var groupChanges = strings.Fields("XGROUP XREADGROUP XACK XACKDEL XNACK XCLAIM XAUTOCLAIM XSETID XCFGSET XIDMPRECORD")
+
+// mayWatchOrChangeGroups gives an episode either WATCH or groupChanges, whichever comes first.
+func (g *generator) mayWatchOrChangeGroups(name string) bool {
+	g.watches = g.watches || name == "WATCH" && !g.changesGroups
+	isChange := slices.Contains(groupChanges, name)
+	g.changesGroups = g.changesGroups || isChange && !g.watches
+	return !(name == "WATCH" && g.changesGroups || isChange && g.watches)
 }
 
 // waitsLong says whether an XREAD, which was to wait for a millisecond, has become one that may

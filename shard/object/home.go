@@ -30,10 +30,10 @@ type Home interface {
 }
 
 // A SelectiveHome is a Home that can be told of a change which is nothing to those
-// who watch the key, or to those who wait for it, as Redis' streams have them.
+// who wait for the key, as most changes of a stream's groups are.
 type SelectiveHome interface {
 	Home
-	ChangeFor(watchers, waiters bool) MemberObserver
+	ChangeUnawaited() MemberObserver
 }
 
 // Limits are the sizes up to which collections are kept packed, and the sizes of

@@ -50,16 +50,14 @@ func StreamOf(h Home, l *Limits) (s StreamView) {
 	return s
 }
 
-// Whom a change of a stream concerns. New entries are what clients wait for, and
-// those who watch the key see that there are more or less of them. Groups, and what
-// is pending in them, change all the time while they are read: that is nobody's
-// affair, except that those who wait in a group have to learn that it is gone.
-func (s *StreamView) changeEntries(more bool) MemberObserver { return s.changeFor(true, more) }
-func (s *StreamView) changeGroups(less bool)                 { s.changeFor(false, less) }
+// Every change of a stream concerns those who watch the key. Those who wait for it need only hear of new entries, and of what is
+// released or gone in a group.
+func (s *StreamView) changeEntries(more bool) MemberObserver { return s.changeFor(more) }
+func (s *StreamView) changeGroups(less bool)                 { s.changeFor(less) }
 
-func (s *StreamView) changeFor(watchers, waiters bool) MemberObserver {
-	if h, ok := s.home.(SelectiveHome); ok {
-		return h.ChangeFor(watchers, waiters)
+func (s *StreamView) changeFor(waiters bool) MemberObserver {
+	if h, ok := s.home.(SelectiveHome); ok && !waiters {
+		return h.ChangeUnawaited()
 	}
 	return s.home.Change()
 }

@@ -257,7 +257,7 @@ func (g *StreamGroup) Lag() (lag int64, known bool) {
 		return int64(s.Len()), true
 	}
 	read := g.Read()
-	if read == unknownRead || s.DeletedBehind(last) {
+	if read == unknownRead || read > s.Added() || s.DeletedBehind(last) { // files may count too many
 		read = s.ReadUpTo(last)
 	}
 	if read == unknownRead {

@@ -12,7 +12,7 @@ import (
 // streammerge.go has the functions of Members.
 func init() {
 	Register(&Type{
-		ID: object.Stream, Kind: rdb.Stream, Level: firstLevel, ChangesUnwatched: true,
+		ID: object.Stream, Kind: rdb.Stream, Level: firstLevel,
 		Save: saveStream, Loader: func(b *Builder) Loader { return &streamLoader{b: b} }, Digest: digestOfStream,
 		Members: Members{
 			Name: "stream", Get: getStreamMember, Each: eachStreamMember, Apply: applyStream,

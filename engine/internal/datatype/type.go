@@ -36,8 +36,6 @@ type Type struct {
 	// Family has the type's commands, whose writes Families puts under the Level. The types of the first level have
 	// none here: package embedded lists their families.
 	Family *engine.Family
-	// ChangesUnwatched reports whether a value can change without WATCH noticing, as the groups of a stream do.
-	ChangesUnwatched bool
 }
 
 // A Value is the value of one key, borrowed for a call.
