@@ -7,7 +7,8 @@ import (
 )
 
 // indexWait makes a write wait before it runs, while an index that covers one of its keys is backlogged. So writes are accepted
-// only as fast as they can be indexed, and a query never finds much left to do. Reads and other writes go on. Safe for concurrent use.
+// only as fast as they can be indexed, and a query never finds much left to do. Reads and other writes go on, unless they need the
+// memory of an index that is being restored. Safe for concurrent use.
 type indexWait struct{ waitingWriters }
 
 // groupsWithoutDocuments are the groups of Redis' own commands that store only other types than hashes and JSON. Immutable.
@@ -25,11 +26,20 @@ func (w *indexWait) holds(s *Session, c *Command, args [][]byte) bool {
 	}
 	w.mu.Lock() // before the look at the indexes, so that no release is missed
 	defer w.mu.Unlock()
-	if !feedsBacklog(s, c, args) {
+	if !takesReservedRoom(s, c) && !feedsBacklog(s, c, args) {
 		return false
 	}
 	w.add(s)
 	return true
+}
+
+// takesReservedRoom reports whether a write may add data while restored indexes need the memory.
+func takesReservedRoom(s *Session, c *Command) bool {
+	grows := func(q queued) bool { return q.command.Is(DenyOOM) || q.command.Script != nil }
+	if s.multi == nil && !grows(queued{command: c}) || s.multi != nil && !slices.ContainsFunc(s.multi.commands, grows) {
+		return false
+	}
+	return s.engine.Shards.IndexesNeedTheRoom(s.DB())
 }
 
 // feedsBacklog goes by the keys that a command names. A script that names none may write any, and a transaction that may select

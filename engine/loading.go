@@ -70,8 +70,8 @@ func (e *Engine) Loaded(bytes int64) {
 // EndLoading opens the server again.
 func (e *Engine) EndLoading() {
 	e.Shards.InheritExcess()
-	e.Shards.ExcuseIndexBacklogs(e.Shards.Shards...)
 	e.closed.set(closedLoading, false)
+	e.Shards.ExcuseIndexBacklogs(e.Shards.Shards...) // which also ends the pause of the indexers
 }
 
 // Loading says whether a dataset is being loaded, and how far that has come.

@@ -85,6 +85,8 @@ func (set *Set) ExcuseIndexBacklogs(shards ...*Shard) {
 	for _, s := range shards {
 		if s.indexing.longBacklogs.Load() > 0 {
 			s.indexing.loads.Add(1)
+		}
+		if s.indexing.indexer != nil {
 			s.CallIndexer()
 		}
 	}
@@ -93,7 +95,7 @@ func (set *Set) ExcuseIndexBacklogs(shards ...*Shard) {
 // IndexLoads changes with each ExcuseIndexBacklogs that concerns the shard.
 func (s *Shard) IndexLoads() int64 { return s.indexing.loads.Load() }
 
-// HasIndexBacklog reports whether any index has a long backlog. Safe for concurrent use.
+// HasIndexBacklog reports whether writers may have to wait for an index. Safe for concurrent use.
 func (set *Set) HasIndexBacklog() bool { return set.indexBacklogs.Load() > 0 }
 
 // A writer without a session looks at the indexes every indexPoll. It waits for indexPatience at most, since it may have a peer

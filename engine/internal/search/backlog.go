@@ -37,6 +37,7 @@ type backlog struct {
 	// writtenTicket is the last ticket that a write needs. Later ones are the walk's.
 	writtenTicket uint64
 	pacing        pacing
+	reserve       reserve
 	// isStarved reports whether the oldest document of the backlog waits for memory, and awaitsRoom whether for eviction.
 	isStarved, awaitsRoom bool
 	isFetching            bool
@@ -77,6 +78,11 @@ var (
 
 // isBuilding reports whether the part lacks keys that are older than itself.
 func (p *part) isBuilding() bool { return p.walk.isUnderWay || !p.HasReached(p.walk.ticket) }
+
+// awaitsWalk reports whether the part is empty, and its walk will come to every key.
+func (p *part) awaitsWalk() bool {
+	return p.walk.isUnderWay && p.walk.seen == 0 && p.walk.cursor == 0 && p.Ticket() == 0 && p.Len() == 0
+}
 
 // hasWork reports whether advance could go on at once.
 func (p *part) hasWork() bool {
@@ -121,6 +127,9 @@ func (x *indexer) resume(p *part, steps int) {
 // walk takes one step of the walk.
 func (x *indexer) walk(p *part) {
 	w := &p.walk
+	if w.ahead == 0 {
+		p.estimate()
+	}
 	for range 4 {
 		w.cursor, w.keys = x.shard.ScanStored(p.index.database, w.cursor, func(e keyspace.Entry) {
 			if w.seen++; p.index.isDocument(e) && p.Covers(e.Key()) && !w.failed[string(e.Key())] {
@@ -131,7 +140,7 @@ func (x *indexer) walk(p *part) {
 		if w.isUnderWay = w.cursor != 0; !w.isUnderWay {
 			w.failed = nil
 		}
-		if !w.isUnderWay || w.ahead >= walkAhead {
+		if !w.isUnderWay || w.ahead >= walkAhead || p.needsEstimate() {
 			w.ticket, w.ahead = p.Ticket(), 0
 			return
 		}

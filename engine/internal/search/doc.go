@@ -15,7 +15,7 @@
 // one version that matches. Inside MULTI or a script, the same code runs with all turns, and never pauses.
 //
 // Start with search.go, the commands. catalog.go has the definitions, indexer.go and backlog.go keep the indexes up, pacing.go
-// holds writers, reader.go reads values, and graphs.go saves vector graphs. run.go is the life of a query, finder.go its way through the shards, and nearest.go that through vectors. gather.go has the
+// and reserve.go hold writers, reader.go reads values, and graphs.go saves vector graphs. run.go is the life of a query, finder.go its way through the shards, and nearest.go that through vectors. gather.go has the
 // queries of a cluster, and cluster.go what else differs there.
 // fthybrid.go and ftprofile.go build on those queries.
 // synonyms.go and dictionaries.go have the definitions that are lists of words, and words.go what those share. spellcheck.go reads

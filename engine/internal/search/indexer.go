@@ -134,6 +134,7 @@ func (x *indexer) extend(old *part, index *index) *part {
 	if old.isClosed = true; x.updating == old {
 		x.updating = p
 	}
+	x.reviewReserve(old)
 	p.Adopt(index.Layout)
 	old.index.release()
 	return x.begin(p)
@@ -142,12 +143,20 @@ func (x *indexer) extend(old *part, index *index) *part {
 // begin starts the walk of a part.
 func (x *indexer) begin(p *part) *part {
 	p.sources, _ = newSources(p.Index, p.index.filter) // newIndex has checked them
-	_, isLoading := x.server.engine.Loading()
-	p.isRestored = isLoading || x.shard.Follows()
+	if p.isRestored = x.shard.Follows(); x.isLoading() {
+		p.isRestored, p.reserve.finalBytes = true, unknownBytes
+	}
 	p.walk.isUnderWay, p.emptyBytes = true, p.index.emptyBytes(x.shard.Index)
 	x.charge(p)
 	x.shard.CallIndexer()
 	return p
+}
+
+// isLoading reports whether the server loads its data. Indexing pauses meanwhile, since later records may undo any of it, and no
+// query runs.
+func (x *indexer) isLoading() bool {
+	_, isLoading := x.server.engine.Loading()
+	return isLoading
 }
 
 // retire ends a part. If its index goes on, the part's vectors leave the vector indexes first, in slices.
@@ -155,6 +164,7 @@ func (x *indexer) retire(p *part) {
 	if p.isClosed = true; x.updating == p {
 		x.updating, x.sliced = nil, nil // the part keeps its update
 	}
+	x.reviewReserve(p)
 	if x.noteBacklog(p, false); p.chargedBytes != 0 {
 		x.shard.AddIndexBytes(p.index.database, -p.chargedBytes)
 	}
@@ -186,6 +196,7 @@ func (x *indexer) partOf(index *index) *part {
 // charge tells the shard and the gauges how the size of a part and of its backlog have changed.
 func (x *indexer) charge(p *part) {
 	x.reviewBacklog(p)
+	x.reviewReserve(p)
 	p.index.gauges[x.shard.Index].publish(p)
 	if bytes := p.emptyBytes + p.Bytes(); bytes != p.chargedBytes {
 		x.shard.AddIndexBytes(p.index.database, bytes-p.chargedBytes)
@@ -207,7 +218,7 @@ func (x *indexer) Covers(database int, key []byte) bool {
 func (x *indexer) Refresh(database int, key []byte, isEvicted bool) {
 	var e keyspace.Entry
 	for _, p := range x.in(database) {
-		if !p.Covers(key) {
+		if !p.Covers(key) || p.awaitsWalk() && x.isLoading() {
 			continue
 		}
 		if !e.Exists() {
@@ -313,6 +324,9 @@ func (x *indexer) Work(end int64) (more bool) {
 		if clock.Monotonic() > end {
 			return true
 		}
+	}
+	if x.isLoading() {
+		return false
 	}
 	for range x.parts {
 		x.nextPart = (x.nextPart + 1) % len(x.parts)

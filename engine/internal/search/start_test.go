@@ -1,0 +1,82 @@
+package search_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+	"hyperkv/resp"
+)
+
+// fillUntilRefused writes articles in pipelines, and returns how many were taken.
+func fillUntilRefused(t *testing.T, c *testkit.Conn, prefix string, between func()) (taken int) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for isRefused := false; !isRefused; between() {
+		for i := range 20 {
+			if err := c.Send("HSET", fmt.Sprint(prefix, taken, ":", i), "body", article(r)+" "+article(r)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for range 20 {
+			v, err := c.Receive(testkit.Patience)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if isRefused = isRefused || v.Err() != nil; v.Err() == nil {
+				taken++
+			}
+		}
+	}
+	return taken
+}
+
+func startAndLoad(t *testing.T, flags ...string) (*testkit.Server, *testkit.Conn) {
+	s := testkit.StartBinary(t, flags...)
+	c := testkit.Connect(t, s)
+	testkit.AwaitReply(t, c, "loading:0", "INFO", "persistence")
+	return s, c
+}
+
+func TestWritesAfterAStartLeaveTheIndexItsMemory(t *testing.T) {
+	testkit.Slow(t)
+	for _, limit := range []string{"--max-memory=16mb", "--max-memory=16mb --eviction-policy=volatile-lru", "--max-memory=16mb --worker-threads=64"} {
+		t.Run(limit, func(t *testing.T) {
+			flags := append(strings.Fields(limit), "--data-dir", t.TempDir(), "--search-timeout", "0")
+			s, c := startAndLoad(t, flags...)
+			do(t, c, "FT.CREATE ix PREFIX 1 article: SCHEMA body TEXT")
+			articles := fillUntilRefused(t, c, "article:", func() { count(t, c, "ix", "*") })
+			s.Stop()
+			_, c = startAndLoad(t, flags...)
+			fillUntilRefused(t, c, "draft:", func() {})
+			if found := count(t, c, "ix", "*"); found != articles {
+				t.Errorf("%d of %d articles were found", found, articles)
+			}
+		})
+	}
+}
+
+// A value that cannot be indexed counts as a failure each time that it is tried, which shows the work of a start.
+func TestStartIndexesOnlyWhatTheLogLeaves(t *testing.T) {
+	testkit.Slow(t)
+	dir := t.TempDir()
+	s, c := startAndLoad(t, "--data-dir", dir)
+	do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
+	for range 100 {
+		do(t, c, "HSET mended n x")
+		do(t, c, "HSET deleted n x")
+	}
+	do(t, c, "HSET mended n 1")
+	do(t, c, "DEL deleted")
+	s.Kill()
+	_, c = startAndLoad(t, "--data-dir", dir)
+	if found := count(t, c, "ix", "*"); found != 1 {
+		t.Errorf("%d documents were found", found)
+	}
+	info := do(t, c, "FT.INFO ix").Elems
+	if failures := info[1+slices.IndexFunc(info, func(v resp.Value) bool { return v.Text() == "hash_indexing_failures" })].Int; failures != 0 {
+		t.Errorf("%d overwritten values were indexed", failures)
+	}
+}
