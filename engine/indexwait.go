@@ -39,7 +39,7 @@ func takesReservedRoom(s *Session, c *Command) bool {
 	if s.multi == nil && !grows(queued{command: c}) || s.multi != nil && !slices.ContainsFunc(s.multi.commands, grows) {
 		return false
 	}
-	return s.engine.Shards.IndexesNeedTheRoom(s.DB())
+	return s.engine.Shards.IndexesNeedTheRoom()
 }
 
 // feedsBacklog goes by the keys that a command names. A script that names none may write any, and a transaction that may select

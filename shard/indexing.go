@@ -197,16 +197,21 @@ func (s *Shard) RoomForIndexes(database int) (hasRoom, makesRoom bool) {
 	return s.roomForIndexes(database, accounts.IndexGrace, 1)
 }
 
-// RoomForAcceptedDocuments is RoomForIndexes for the documents of writes or of a start. Nobody can refuse those any more, so
-// a quota gives way further than for a new index. And a site has to hold what every site has accepted under its own limits.
+// RoomForAcceptedDocuments is RoomForIndexes for the documents of writes, or of a follower's copy. Nobody can refuse those any more,
+// so a quota gives way further than for a new index.
 func (s *Shard) RoomForAcceptedDocuments(database int) (hasRoom, makesRoom bool) {
-	sites := int64(1)
-	if s.set.disk.Load() == nil { // a Backend keeps max_memory by demoting what is merged
-		sites += s.set.limit.Load().OtherSites
-	}
-	return s.roomForIndexes(database, accounts.AcceptedIndexes, sites)
+	return s.roomForIndexes(database, accounts.AcceptedIndexes, s.sitesToHold())
 }
 
+// sitesToHold counts the sites whose documents have to fit: each has accepted them under its own limits.
+func (s *Shard) sitesToHold() int64 {
+	if s.set.disk.Load() != nil { // a Backend keeps max_memory by demoting what is merged
+		return 1
+	}
+	return 1 + s.set.limit.Load().OtherSites
+}
+
+// roomForIndexes considers no quota if overQuota is nil.
 func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share, sites int64) (hasRoom, makesRoom bool) {
 	set, follows := s.set, s.role.follows.Load()
 	if !set.mayEvict() {
@@ -214,7 +219,7 @@ func (s *Shard) roomForIndexes(database int, overQuota *accounts.Share, sites in
 	}
 	s.measure() // a query inside a unit indexes many documents before the unit ends
 	for _, q := range set.quotasOf(database) {
-		if used, limit := q.Usage(); used/sites-limit > overQuota.Of(limit) && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
+		if used, limit := q.Usage(); overQuota != nil && used/sites-limit > overQuota.Of(limit) && !follows && set.mayDeleteKeys() && set.IsQuotaExhausted(database) {
 			return false, false
 		}
 	}

@@ -161,9 +161,10 @@ type Set struct {
 
 	// epoch is incremented by whatever invalidates a Reader's values without changing the versions of their keys.
 	epoch atomic.Uint64
-	// indexBacklogs is the sum of the shards' indexing.longBacklogs, and one more while the indexReserve is not empty.
+	// indexBacklogs is the sum of the shards' indexing.longBacklogs, and one more while there are expectedIndexBytes.
 	indexBacklogs atomic.Int32
-	indexReserve  indexReserve
+	// expectedIndexBytes is the sum of ExpectIndexBytes.
+	expectedIndexBytes atomic.Int64
 	// EventClasses are those that Hooks.Event is told of, as their Bits. Others may change it.
 	EventClasses *atomic.Int64
 	// SlowNanos is the duration from which a command is reported to Hooks.Slow;

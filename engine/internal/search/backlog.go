@@ -30,7 +30,7 @@ const (
 // backlog is how far a part is from having all keys as they are.
 type backlog struct {
 	walk walk
-	// isRestored reports whether the walk comes from a start or a follower's copy, and not from a client's command.
+	// isRestored reports whether the walk comes from a follower's copy, and not from a client's command.
 	isRestored bool
 	// builtFields is how many of the first fields all documents have while the walk is under way.
 	builtFields int
@@ -187,7 +187,10 @@ func (x *indexer) beginNext(p *part, mayBlock bool) error {
 }
 
 func (x *indexer) roomFor(p *part) (hasRoom, makesRoom bool) {
-	if p.isBuilding() && !p.isRestored {
+	switch {
+	case p.isBuilding() && p.isOfStart():
+		return x.shard.RoomForIndexesOfStart()
+	case p.isBuilding() && !p.isRestored:
 		return x.shard.RoomForIndexes(p.index.database)
 	}
 	return x.shard.RoomForAcceptedDocuments(p.index.database)

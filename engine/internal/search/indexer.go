@@ -144,7 +144,7 @@ func (x *indexer) extend(old *part, index *index) *part {
 func (x *indexer) begin(p *part) *part {
 	p.sources, _ = newSources(p.Index, p.index.filter) // newIndex has checked them
 	if p.isRestored = x.shard.Follows(); x.isLoading() {
-		p.isRestored, p.reserve.finalBytes = true, unknownBytes
+		p.reserve.finalBytes = unknownBytes
 	}
 	p.walk.isUnderWay, p.emptyBytes = true, p.index.emptyBytes(x.shard.Index)
 	x.charge(p)
