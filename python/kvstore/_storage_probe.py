@@ -219,11 +219,7 @@ class Probe:
             except BackendError:
                 rolled_back = False
         if not rolled_back:
-            self._tolerate(self._wrong("batch", f"does not roll back after {cause}, so a failure can damage the data"))
-            # Only a new connection ends the open transaction, and shows whether any batch was committed.
-            await self._reopen()
-            self._note(await applied())
-            await self._require_durable()
+            raise self._wrong("batch", f"does not roll back after {cause}, so a failure can damage the data")
 
     async def _check_sizes(self) -> None:
         with self._tolerated():  # the server's records are never empty

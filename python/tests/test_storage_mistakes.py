@@ -170,6 +170,7 @@ HARMFUL: Table = [
     ("batch", "is a coroutine", awaited(lambda s: contextlib.nullcontext())),
     ("batch", "lacks its decorator", batch_without_decorator),
     ("batch", "is not async", blocking_batch),
+    ("batch", "does not roll back", lambda s: contextlib.nullcontext()),
     ("batch", "never commits", batch_that_never_commits),
     ("disk_bytes", "is negative", awaited(lambda s: -5)),
 ]
@@ -180,7 +181,6 @@ HARMLESS: Table = [
     ("get", "hides an empty value", awaited(lambda s, key: s.records.get(key) or None)),
     ("scan", "includes end", awaited(lambda s, start, end, limit: s.pairs(start, end + "\0")[:limit])),
     ("scan", "ignores limit", awaited(lambda s, start, end, limit: s.pairs(start, end))),
-    ("batch", "does not roll back", lambda s: contextlib.nullcontext()),
     ("batch", "swallows exceptions", batch_that_swallows),
     ("batch", "misses a cancellation", batch_that_misses_cancellation),
     ("close", "raises", raising(RuntimeError("no"))),
@@ -326,8 +326,7 @@ class Mistakes(unittest.TestCase):
         self.require_named("batch", self.server(NeverCommits(self.folder / "db")).start)
         self.require_named("batch", check_backend, NeverRollsBack(self.folder / "db"))
         self.require_named("batch", check_backend, SQLiteBackend(":memory:"))
-        with self.server(NeverRollsBack(self.folder / "db")) as server:
-            self.assertTrue(server.set("k", "v"))
+        self.require_named("batch", self.server(NeverRollsBack(self.folder / "db")).start)
 
     def test_a_call_that_hangs(self) -> None:
         release = threading.Event()
