@@ -28,8 +28,14 @@ func TestRequestsOfPrograms(t *testing.T) {
 	has(t, v.post("edit", object{"key": []byte("gone"), "type": "set", "action": "expire", "seconds": 5}, nil), "409 ")
 	has(t, v.post("edit", object{"key": []byte("new"), "type": "string", "action": "create", "seconds": -1}, nil), "200 ")
 
-	// Each request needs only the commands that carry it out.
-	for _, row := range [][3]string{{"-spexpiretime", "set change", "a"}, {"-sismember", "set remove", "b"}, {"-type", "set delete", ""}} {
+	// A member that is changed would lose its TTL if that could not be read.
+	testkit.Must(t, c, strings.Fields("ACL SETUSER job on >secret ~* +@all -spexpiretime")...)
+	job := s.visit(t)
+	has(t, job.login("job", "secret"), "200 ")
+	has(t, job.edit("set", "set change", "a", "c", ""), "403 ", "spexpiretime")
+
+	// Any other request needs only the commands that carry it out.
+	for _, row := range [][3]string{{"-sismember", "set remove", "b"}, {"-type", "set delete", ""}} {
 		testkit.Must(t, c, strings.Fields("ACL SETUSER job on >secret ~* +@all "+row[0])...)
 		job := s.visit(t)
 		has(t, job.login("job", "secret"), "200 ")

@@ -271,7 +271,7 @@ func (l leader) prepare(q *EditRequest, p plan) ([][]string, error) {
 	if q.Version != nil && l.version(key, q.Type).Value != q.Version.Value {
 		return nil, ErrKeyChanged
 	}
-	if !p.replaces || q.Version == nil && !l.Allows("SPEXPIRETIME", key, "MEMBERS", "1", string(q.Name)) {
+	if !p.replaces {
 		return p.commands, nil
 	}
 	v, err := l.do("SPEXPIRETIME", key, "MEMBERS", "1", string(q.Name))
