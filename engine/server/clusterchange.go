@@ -77,22 +77,42 @@ func vetSkew(cluster clusternode.Operated, force bool, change func(*topology.Top
 			return s, nil
 		}
 		t := s.Topology.Next()
-		if change(t) != nil || t.Resharding != 0 || !s.NeedsSlotBytes(t) || s.Vet(s.Topology, t, false) != nil {
+		if change(t) != nil || s.Vet(s.Topology, t, false) != nil {
 			return s, nil
 		}
-		bytes, err := int64(0), errors.New("a shard has no leader")
-		if s.Leaders[t.Move.From] != "" && s.Leaders[t.Move.To] != "" {
-			bytes, err = cluster.SlotBytes(context.Background(), t.Move.From, t.Move.Slots)
+		var moves []topology.Move
+		if t.Resharding != s.Topology.Resharding {
+			moves = s.ReshardMoves(t)
+		} else if t.Resharding == 0 && s.NeedsSlotBytes(t) {
+			moves = append(moves, *t.Move)
 		}
+		bytes, err := measureMoves(cluster, s, moves)
 		switch {
-		case err == nil:
-			return s, s.VetSkew(t, bytes)
-		case errors.Is(err, errors.ErrUnsupported):
+		case len(moves) == 0, errors.Is(err, errors.ErrUnsupported):
 			return s, nil
+		case err == nil && t.Resharding != 0:
+			return s, s.VetReshardSkew(t, moves, bytes)
+		case err == nil:
+			return s, s.VetSkew(t, bytes[0])
 		case time.Since(began) > measurePatience:
-			return s, fmt.Errorf("it is not known whether there is room for slots %v (%w): try again, or force the move", t.Move.Slots, err)
+			return s, err
 		}
 	}
+}
+
+// measureMoves returns the memory of the keys of each move.
+func measureMoves(cluster clusternode.Operated, s *topology.Status, moves []topology.Move) (all []int64, _ error) {
+	for _, m := range moves {
+		bytes, err := int64(0), errors.New("a shard has no leader")
+		if s.Leaders[m.From] != "" && (m.To >= s.Topology.Meta() || s.Leaders[m.To] != "") {
+			bytes, err = cluster.SlotBytes(context.Background(), m.From, m.Slots)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("it is not known whether there is room for slots %v (%w): try again, or force the move", m.Slots, err)
+		}
+		all = append(all, bytes)
+	}
+	return all, nil
 }
 
 // CLUSTER TRANSFER node | AUTO [group ...]

@@ -77,3 +77,29 @@ func TestSmallNodeGetsNoReplicaBesideFullerNodes(t *testing.T) {
 		t.Errorf("loads %v", loads(f.Topology))
 	}
 }
+
+// Each of eight nodes has 45 % of max_memory in even slots. The last slot, which has to move, may have more.
+func TestReshardGoesByTheBytesOfItsSlots(t *testing.T) {
+	for hotPercent, want := range map[int64]string{0: "<nil>", 52: "would hold"} {
+		f := fill(t, 8, 1, "--------", 10)
+		f.byBytes, f.shardBytes = true, make([]int64, 8)
+		for number := range f.shardBytes {
+			f.shardBytes[number] = maxMemory * 45 / 100
+		}
+		f.shardBytes[7] += maxMemory * hotPercent / 100
+		f.report()
+		next := f.Topology.Next()
+		must(t, next.Reshard(7, f.Reports))
+		moves, slots := f.ReshardMoves(next), 0
+		bytes := make([]int64, len(moves))
+		for i, m := range moves {
+			slots += m.Slots.Len()
+			if bytes[i] = maxMemory * 45 / 100 * int64(m.Slots.Len()) / (slot.Count / 8); m.Slots.Has(slot.Count - 1) {
+				bytes[i] += maxMemory * hotPercent / 100
+			}
+		}
+		if got := fmt.Sprint(f.VetReshardSkew(next, moves, bytes)); slots != next.SlotsToReshard() || !strings.Contains(got, want) {
+			t.Errorf("%d%% in one slot, and %d of %d slots measured: %s", hotPercent, slots, next.SlotsToReshard(), got)
+		}
+	}
+}
