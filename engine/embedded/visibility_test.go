@@ -110,7 +110,11 @@ func TestNoCommandShowsWhatItsUserMayNotRead(t *testing.T) {
 	}
 	slices.Sort(kinds)
 	random, isIntact := rand.New(rand.NewPCG(1, 1)), false
-	for _, g := range testkit.Grammars(t, admin) {
+	grammars, err := testkit.Grammars(admin)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, g := range grammars {
 		// These change the connection or the server, or open a connection. The commands of an operator show everything.
 		if slices.ContainsFunc(g.Categories, func(name string) bool { return strings.Contains("@admin @connection @transaction", name) }) ||
 			strings.HasSuffix(g.Name(), "SUBSCRIBE") || g.Name() == "MIGRATE" || g.Words[0] == "BULKDEL" || g.Name() == "SCRIPT|DEBUG" {

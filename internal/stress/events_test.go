@@ -31,7 +31,7 @@ var events = []*entry{
 	{name: "flush", begin: flush, weight: 0.5},
 	{name: "alter-index", needs: "indexed", begin: alterIndex},
 	{name: "new-index", needs: "hash", begin: send("FT.CREATE", "everything", "SCHEMA", "id", "TAG")},
-	{name: "upgrade", traits: "outage", needs: "!rocksdb !autocomplete !deduplication !frequencies !followed", begin: upgrade, weight: 0.5},
+	{name: "upgrade", traits: "outage", needs: "!rocksdb !followed", begin: upgrade, weight: 0.5},
 	{name: "add-site", needs: "sites", begin: addSite},
 	{name: "pause-link", traits: "outage", needs: "sites", begin: pauseLink},
 	{name: "add-node", needs: "nodes !followed", begin: addNode},

@@ -25,8 +25,9 @@ const (
 	copiesDiffer   symptom = "2/copies-differ"
 	indexDiffers   symptom = "2/index-differs"
 
-	// 3. It fits.
+	// 3. It fits. No known fault excuses twice the bound.
 	memoryExceeded symptom = "3/memory"
+	memoryDoubled  symptom = "3/memory-doubled"
 	diskExceeded   symptom = "3/disk"
 
 	// 4. It serves. A server that says it is ready answers a bystander, and has its data.
@@ -48,15 +49,18 @@ const (
 	// 6. Cost follows the request, not the data beside it.
 	costly symptom = "6/costly"
 
+	// 7. A refusal has a true cause, and ends when the cause does.
+	falseRefusal symptom = "7/false-refusal"
+
 	// vacuous says that the applications did too little for the laws to mean anything.
 	vacuous symptom = "0/vacuous"
 )
 
-var anonymousBytesMax = accounts.Bound(memoryBytes)
+func (s story) anonymousBytesMax() int64 { return accounts.Bound(s.memoryBytes()) }
 
 // peakBytesMax is anonymousBytesMax with what the manual adds for this server.
 func (s *server) peakBytesMax() int64 {
-	w, most := s.world, anonymousBytesMax
+	w, most := s.world, s.world.anonymousBytesMax()
 	if s.primary == nil && w.has(exceptions[slowReplica].in) {
 		most += 256 * mib // the default of client-output-buffer-limit
 	}
@@ -74,7 +78,7 @@ func diskBytesMax(s story, dataBytes int64) int64 {
 	if s.has("backend") {
 		return (9*dataBytes + 256*mib) * 5 / 4
 	}
-	return (6*min(dataBytes, memoryBytes) + 256*mib) * 5 / 4
+	return (6*min(dataBytes, s.memoryBytes()) + 256*mib) * 5 / 4
 }
 
 // An exception is a sentence of the manual that limits a law. One with a symptom excuses that symptom in the stories that meet

@@ -8,9 +8,6 @@ const (
 	kib = 1 << 10
 	mib = 1 << 20
 
-	// memoryBytes is every server's max_memory: the least for which law 3 holds, and so the quickest to fill.
-	memoryBytes    = 128 * mib
-	quotaBytes     = 96 * mib
 	tightDiskBytes = 128 * mib
 	fewConnections = 100
 )
@@ -28,6 +25,8 @@ var lists = []*list{
 		{name: "three-sites", traits: "sites links", weight: 2, favours: "empty-volume old-volume loss firewall"},
 		{name: "cluster-site", traits: "nodes slots sites links"},
 	}},
+	// The default is the least max_memory for which law 3 holds, and so the quickest to fill.
+	{"max_memory", 1, 1, []*entry{{name: "128MiB", number: 128 * mib, weight: 4}, {name: "192MiB", number: 192 * mib}, {name: "320MiB", number: 320 * mib}}},
 	{"backend", 1, 1, []*entry{
 		{name: "memory", weight: 3},
 		{name: "lmdb", traits: "backend", flags: "--storage-backend lmdb", favours: "400%"},
@@ -77,6 +76,9 @@ var lists = []*list{
 		{name: "products", traits: "ReJSON-RL indexed", start: newProducts, needs: "!redis-replica"},
 		{name: "autocomplete", traits: "trietype0", start: newAutocomplete, needs: "!redis-replica", weight: 0.5},
 		{name: "deduplication", traits: "MBbloom--", start: newDeduplication, needs: "!redis-replica", weight: 0.5},
+		{name: "blocklist", traits: "MBbloom--", start: newBlocklist, needs: "!redis-replica !sites", favours: "100% restart"},
+		{name: "feed", traits: "stream", start: newFeed, needs: "!sites", favours: "400%"},
+		{name: "table", start: newTable, needs: "aof !redis-replica !sites", weight: 2},
 		{name: "frequencies", traits: "CMSk-TYPE", start: newFrequencies, needs: "!redis-replica", weight: 0.5},
 	}},
 	{"value", 1, 1, []*entry{
@@ -90,6 +92,7 @@ var lists = []*list{
 	{"collections", 1, 1, []*entry{{name: "some", number: 200}, {name: "few", number: 3}, {name: "many", number: 5000}}},
 	{"tags", 1, 1, []*entry{{name: "spread", weight: 2}, {name: "hot"}}},
 	{"fill", 1, 1, []*entry{{name: "10%", number: 10}, {name: "40%", number: 40}, {name: "100%", number: 100}, {name: "400%", number: 400}}},
+	{"when", 1, 1, triggers},
 	{"events", 1, 4, events},
 	{"then", 0, 2, []*entry{
 		{name: "churn", needs: "10%", weight: 12},

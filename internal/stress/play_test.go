@@ -105,7 +105,7 @@ func (w *world) preload() bool {
 	if !w.require(staysDown, onEach(w.members(), (*server).ready)) || !w.require(staysDown, w.servers[0].writeCanaries) {
 		return false
 	}
-	w.beginLoad(min(w.targetBytes()/3, memoryBytes/10))
+	w.beginLoad(min(w.targetBytes()/3, w.memoryBytes()/10))
 	w.pass(preloadTime)
 	w.endLoad()
 	if !w.requireAgreement() || !w.require(keepsTombstones, onEach(w.members(), (*server).hasNoTombstones)) {
@@ -128,14 +128,13 @@ func (w *world) loadWithEvents() bool {
 	for _, l := range w.workloads {
 		l.answers.Store(0)
 	}
-	began := time.Now()
 	w.beginLoad(w.targetBytes())
-	w.playEvents()
+	began := w.playEvents()
 	w.pass(calmLoadTime)
 	isIdle := func(l *workload) bool { return l.answers.Load() < answersMin }
 	for before := int64(0); time.Since(began) < loadTimeMax; w.pass(time.Second) {
 		stored := w.peakBytes()
-		grows := stored < w.targetBytes() && stored > before+memoryBytes/32
+		grows := stored < w.targetBytes() && stored > before+w.memoryBytes()/32
 		if before = stored; !grows && !slices.ContainsFunc(w.workloads, isIdle) {
 			break
 		}
@@ -158,7 +157,7 @@ func (w *world) churn() bool {
 	c := w.entrances()[0].connect(w.ctx)
 	defer c.close()
 	written := 0
-	for deadline := time.Now().Add(loadTimeMax); written*size < 5*memoryBytes && time.Now().Before(deadline); {
+	for deadline := time.Now().Add(loadTimeMax); int64(written*size) < 5*w.memoryBytes() && time.Now().Before(deadline); {
 		batch := make([]command, keys)
 		for i := range batch {
 			batch[i] = command{"SET", "churn:" + itoa(i), valueOf(written+i, size)}
@@ -173,11 +172,18 @@ func (w *world) churn() bool {
 	return w.recover()
 }
 
-func (w *world) playEvents() {
+// playEvents returns when its clock has begun to run.
+func (w *world) playEvents() (began time.Time) {
 	targets, waiting := w.members(), w.of("events")
 	endings := map[int][]func(){}
-	for second := 0; len(waiting)+len(endings) > 0; second++ {
-		w.pass(time.Second)
+	second, pause := 0, time.Second
+	if trigger := w.of("when")[0].trigger; trigger != nil && len(waiting) > 0 {
+		first := slices.MinFunc(waiting, func(a, b choice) int { return a.begins - b.begins })
+		trigger(w, targets[first.server%len(targets)])
+		second, pause = first.begins, 0
+	}
+	for began = time.Now(); len(waiting)+len(endings) > 0; second, pause = second+1, time.Second {
+		w.pass(pause)
 		waiting = slices.DeleteFunc(waiting, func(c choice) bool {
 			if c.begins == second {
 				endings[c.ends] = append(endings[c.ends], w.beginEvent(c, targets[c.server%len(targets)]))
@@ -189,6 +195,7 @@ func (w *world) playEvents() {
 		}
 		delete(endings, second)
 	}
+	return began
 }
 
 func (w *world) beginEvent(c choice, s *server) (end func()) {

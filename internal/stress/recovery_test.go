@@ -93,7 +93,7 @@ func (w *world) refill() bool {
 	c := s.connect(w.ctx)
 	defer c.close()
 	deadline := time.Now().Add(8 * time.Second)
-	for id := 0; int64(id*size) < min(w.targetBytes(), memoryBytes)*3/4 && time.Now().Before(deadline); {
+	for id := 0; int64(id*size) < min(w.targetBytes(), w.memoryBytes())*3/4 && time.Now().Before(deadline); {
 		var batch []command
 		for i := range 50 {
 			batch = append(batch, command{"SET", "refill:" + itoa(id+i), valueOf(id+i, size)})
@@ -148,7 +148,7 @@ func (s *server) hasNoTombstones() error {
 // hasFreedMemory allows an empty server what law 3 allows beyond max_memory.
 func (s *server) hasFreedMemory() error {
 	dataset, err := s.info("memory", "used_memory_dataset")
-	if anonymous := s.anonymousBytes(); dataset > memoryBytes/8 || anonymous > anonymousBytesMax-memoryBytes {
+	if anonymous := s.anonymousBytes(); dataset > s.world.memoryBytes()/8 || anonymous > s.world.anonymousBytesMax()-s.world.memoryBytes() {
 		return fmt.Errorf("without keys it counts %d MiB of data, and has %d MiB of anonymous memory", dataset/mib, anonymous/mib)
 	}
 	return err

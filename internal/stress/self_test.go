@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"hyperkv/resp"
 	"hyperkv/shard/object"
@@ -152,6 +153,28 @@ func TestRefusedItemIsNotAcknowledged(t *testing.T) {
 			t.Errorf("%q is taken for %v", frame, r)
 		}
 	}
+}
+
+func TestRefusalNeedsACause(t *testing.T) {
+	f := func(text, refusal string, isHalfFull bool, want ...symptom) {
+		t.Helper()
+		w := &world{story: mustParse(t, "apps=queue "+text), history: log.New(io.Discard, "", 0)}
+		w.addWorkload(w.of("apps")[0])
+		if w.disturbedAt.Store(new(time.Time)); isHalfFull {
+			w.halfFullAt.Store(new(time.Now()))
+		}
+		k := &worker{connection: &connection{server: &server{}}, workload: w.workloads[0], refusedSince: map[string]time.Time{"SET": time.Now().Add(-time.Minute)}}
+		value := resp.Value{Kind: resp.KindError, Str: []byte(refusal)}
+		k.judgeRefusal("SET", reply{value, value.Err()})
+		if !slices.EqualFunc(w.findings, want, func(f finding, s symptom) bool { return f.symptom == s }) {
+			t.Errorf("%s in %q: %v, want %v", refusal, text, w.findings, want)
+		}
+	}
+	f("", "OOM command not allowed", false, falseRefusal)
+	f("", "OOM command not allowed", true)
+	f("", "MISCONF no space", true, falseRefusal)
+	f("disk=advised", "MISCONF no space", false)
+	f("", "ERR syntax error", false)
 }
 
 func TestJudge(t *testing.T) {

@@ -65,12 +65,12 @@ func (s *server) flags() []string {
 	if s.site == nil {
 		return flags
 	}
-	flags = append(flags, "--max-memory", itoa(memoryBytes), "--worker-threads", itoa(w.number("shards")))
+	flags = append(flags, "--max-memory", itoa(int(w.memoryBytes())), "--worker-threads", itoa(w.number("shards")))
 	for _, c := range w.choices {
 		flags = append(flags, strings.Fields(c.flags)...)
 	}
 	if w.has("tenant") {
-		flags = append(flags, "--database-limits", fmt.Sprintf("db=%d maxmemory=%d", w.database, quotaBytes))
+		flags = append(flags, "--database-limits", fmt.Sprintf("db=%d maxmemory=%d", w.database, w.quotaBytes()))
 	}
 	if w.has("few-connections") {
 		flags = append(flags, "--max-connections", itoa(fewConnections))

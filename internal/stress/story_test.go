@@ -24,6 +24,8 @@ type entry struct {
 	flags  string
 	number int
 	start  func(*workload) application
+	// trigger returns when a server is in some state.
+	trigger func(*world, *server)
 	// begin starts an event, and returns what ends the event, or nil.
 	begin func(*world, *server) (end func())
 }
@@ -73,6 +75,9 @@ func (s story) of(listName string) []choice {
 }
 
 func (s story) number(listName string) int { return s.of(listName)[0].number }
+
+func (s story) memoryBytes() int64 { return int64(s.number("max_memory")) }
+func (s story) quotaBytes() int64  { return s.memoryBytes() * 3 / 4 }
 
 func (s story) with(c choice) story { return story{s.seed, append(slices.Clone(s.choices), c)} }
 

@@ -36,6 +36,7 @@ func (w *world) isCalmSince(t time.Time) bool {
 // peakBytes estimates the most that the applications have stored.
 func (w *world) peakBytes() (sum int64) {
 	for _, l := range w.workloads {
+		sum += l.reservedBytes
 		if _, _, peak := l.counts(); !l.takesNoRoom {
 			sum += l.bytesOf(peak)
 		}
@@ -45,12 +46,12 @@ func (w *world) peakBytes() (sum int64) {
 
 func (w *world) capacityBytes() int64 {
 	if w.has(exceptions[quotaBySlots].in) {
-		return quotaBytes / 4 // at most four nodes lead
+		return w.quotaBytes() / 4 // at most four nodes lead
 	}
 	if w.has("tenant") {
-		return quotaBytes
+		return w.quotaBytes()
 	}
-	return memoryBytes
+	return w.memoryBytes()
 }
 
 // mayHaveEvicted reports whether the policy lets keys go, and a server has really been full.
@@ -66,18 +67,22 @@ func (s *server) watchMemory() {
 		if s.isJudged.Load() {
 			peak = max(peak, s.anonymousBytes())
 		}
-		if peak > max(anonymousBytesMax, logged*5/4) {
+		if peak > max(s.world.anonymousBytesMax(), logged*5/4) {
 			logged = peak
 			s.world.history.Println(s, "has", peak/mib, "MiB")
 			s.world.watchers.Go(s.explainMemory)
 		}
-		if peak > 16*memoryBytes { // as its container would
+		if peak > 16*s.world.memoryBytes() { // as its container would
 			s.signal(syscall.SIGKILL)
 			break
 		}
 	}
 	if most := s.peakBytesMax(); peak > most {
-		s.world.report(memoryExceeded, "%v had %d MiB of anonymous memory, and may have %d", s, peak/mib, most/mib)
+		symptom := memoryExceeded
+		if peak > 2*most {
+			symptom = memoryDoubled
+		}
+		s.world.report(symptom, "%v had %d MiB of anonymous memory, and may have %d", s, peak/mib, most/mib)
 	}
 }
 
@@ -95,17 +100,6 @@ func (s *server) explainMemory() {
 	}
 	if err != nil {
 		s.world.history.Println(s, "leaves no heap profile:", err)
-	}
-}
-
-func (s *server) watchFullness() {
-	w, c := s.world, s.connect(s.world.ctx)
-	defer c.close()
-	for sleep(w.ctx, 100*time.Millisecond) && !w.wasFull.Load() {
-		if used, _ := numberIn(c.do("INFO", "memory").Text(), "used_memory"); used > w.capacityBytes()*8/10 { // 0 while the server is down
-			w.history.Println(s, "is full")
-			w.wasFull.Store(true)
-		}
 	}
 }
 

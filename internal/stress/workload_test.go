@@ -41,6 +41,8 @@ type workload struct {
 	prefix                 string
 	// takesNoRoom says that the items are changes of a few keys, and editsItems that any site may change an item.
 	hasTTLs, takesNoRoom, editsItems bool
+	// reservedBytes is what the application takes at once, whatever its items.
+	reservedBytes int64
 	// answers counts the writes that were acknowledged, or refused by a full server.
 	answers  atomic.Int64
 	errors   sync.Map // the beginnings of those that the history has
@@ -172,12 +174,14 @@ type worker struct {
 	load   *load
 	number int
 	rand   *rand.Rand
+	// refusedSince is, by command, since when each one was refused without a cause.
+	refusedSince map[string]time.Time
 }
 
 func (w *world) startWorkers(s *server) {
 	for _, l := range w.workloads {
 		for number := range max(l.workers, 1) {
-			k := &worker{s.connect(w.ctx), l, w.load, number, rand.New(rand.NewPCG(w.seed, uint64(w.now())))}
+			k := &worker{s.connect(w.ctx), l, w.load, number, rand.New(rand.NewPCG(w.seed, uint64(w.now()))), map[string]time.Time{}}
 			if l.blocks {
 				k.ctx = w.load.ctx
 			}
@@ -215,6 +219,7 @@ func (k *worker) write(commands ...command) ([]reply, []write) {
 		if r.err == nil {
 			writes[i].acknowledged = answered
 		}
+		k.judgeRefusal(commands[i][0], r)
 		if r.err == nil || r.saysFull() {
 			k.answers.Add(1)
 		}

@@ -53,6 +53,8 @@ type world struct {
 	timeline
 	// wasFull says that some server has been so full that it may have evicted.
 	wasFull atomic.Bool
+	// halfFullAt is when a server last had half of its memory taken by what it cannot demote.
+	halfFullAt atomic.Pointer[time.Time]
 	// hasCanaries says that the bystanders' keys must exist.
 	hasCanaries atomic.Bool
 	// disturbances counts the events under which a server need not answer. disturbedAt is when the last one has ended.
@@ -134,7 +136,7 @@ func (w *world) addServer(of *site) *server {
 }
 
 // targetBytes is how much the applications try to store together.
-func (w *world) targetBytes() int64 { return int64(w.number("fill")) * memoryBytes / 100 }
+func (w *world) targetBytes() int64 { return int64(w.number("fill")) * w.memoryBytes() / 100 }
 
 // members are the servers of all sites, but for the lost ones.
 func (w *world) members() []*server {

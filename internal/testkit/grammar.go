@@ -1,11 +1,11 @@
 package testkit
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
 
 	"hyperkv/resp"
 )
@@ -15,29 +15,33 @@ type Grammar struct {
 	Words      []string // the name, in upper case
 	Group      string
 	Categories []string // of ACL, with the @
+	HasKey     bool
 	arguments  []resp.Value
 }
 
 // Grammars reads the command table of a server, by a connection that speaks RESP2. They are in the order of their names.
-func Grammars(t testing.TB, c Doer) (all []Grammar) {
-	t.Helper()
-	var add func(docs []resp.Value)
-	add = func(docs []resp.Value) {
-		for pair := range slices.Chunk(docs, 2) {
-			name, doc := pair[0].Text(), pair[1]
-			if subcommands := entry(doc, "subcommands").Elems; len(subcommands) > 0 {
-				add(subcommands)
-				continue
-			}
-			all = append(all, Grammar{
-				Words: strings.Split(strings.ToUpper(name), "|"), Group: entry(doc, "group").Text(),
-				Categories: texts(Must(t, c, "COMMAND", "INFO", name).Elems[0].Elems[6]), arguments: entry(doc, "arguments").Elems,
-			})
-		}
+func Grammars(c Doer) (all []Grammar, _ error) {
+	table, err := c.Do("COMMAND", "DOCS")
+	if err = cmp.Or(err, table.Err()); err != nil {
+		return nil, err
 	}
-	add(Must(t, c, "COMMAND", "DOCS").Elems)
+	for docs := table.Elems; len(docs) > 0; docs = docs[2:] {
+		name, doc := docs[0].Text(), docs[1]
+		if subcommands := entry(doc, "subcommands").Elems; len(subcommands) > 0 {
+			docs = append(docs, subcommands...)
+			continue
+		}
+		info, err := c.Do("COMMAND", "INFO", name)
+		if err = cmp.Or(err, info.Err()); err != nil {
+			return nil, err
+		}
+		all = append(all, Grammar{
+			Words: strings.Split(strings.ToUpper(name), "|"), Group: entry(doc, "group").Text(),
+			Categories: texts(info.Elems[0].Elems[6]), HasKey: len(info.Elems[0].Elems[8].Elems) > 0, arguments: entry(doc, "arguments").Elems,
+		})
+	}
 	slices.SortFunc(all, func(a, b Grammar) int { return slices.Compare(a.Words, b.Words) })
-	return all
+	return all, nil
 }
 
 // entry is the value of a name in a flat map, or the zero value.
