@@ -110,11 +110,11 @@ func (t *table) check(c *connection) error {
 		}
 	}
 	for key := range digests {
-		r := c.do("DEBUG", "DIGEST-VALUE", key)
-		if r.err != nil {
-			return r.err
+		replies := c.pipeline(command{"EXISTS", key}, command{"DEBUG", "DIGEST-VALUE", key}) // DEBUG would answer during a load too
+		if err := firstError(replies); err != nil {
+			return err
 		}
-		digests[key] = fmt.Sprint(r.Value)
+		digests[key] = fmt.Sprint(replies[1].Value)
 	}
 	if t.digests == nil {
 		t.digests = digests

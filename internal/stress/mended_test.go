@@ -6,6 +6,12 @@ import "testing"
 
 // mendedStories show faults that must not return. The flag -mended plays them.
 var mendedStories = []string{
+	// A start took a second copy of a large filter.
+	"seed=1 apps=blocklist fill=100% when=at-limit events=snapshot@0:0-1,stop@0:4-5",
+	// A snapshot kept all of a flushed database in memory.
+	"seed=2 max_memory=320MiB apps=loader value=10KB fill=400% when=in-snapshot events=flush@0:0-1",
+	// An export dropped the TTLs of set members.
+	"seed=3 setup=replica apps=table events=kill@0:2-3 then=restore,export",
 	// Blocks that queue behind a snapshot.
 	"seed=55837 setup=three-sites policy=allkeys-lru shards=8 disk=advised limits=short-patience apps=loader,queue value=10KB fill=100% events=full-disk@2:0-5",
 	// Pops that make a snapshot copy lists faster than a goroutine spills them.
