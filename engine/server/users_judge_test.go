@@ -80,11 +80,11 @@ func verdict(t *testing.T, c testkit.Doer, args []string) string {
 // known leaves the commands that both servers have and that are well formed: where keys cannot be
 // found, Redis leaves the refusal to the command, and here those that can be are asked about. DEBUG
 // has no subcommands in Redis. Of two places to store in, the second counts, but Redis asks about both.
-// WAIT has other categories since 7.2.
+// WAIT has other categories since 7.2. Some writes show contents, and need read access only here.
 func known(t *testing.T, commands [][]string, servers ...testkit.Doer) (left [][]string) {
 	t.Helper()
 	for _, command := range commands {
-		if !slices.ContainsFunc(servers, func(c testkit.Doer) bool {
+		if !showsContents(command) && !slices.ContainsFunc(servers, func(c testkit.Doer) bool {
 			v, err := c.Do(append([]string{"ACL", "DRYRUN", "default"}, command...)...)
 			line := strings.ToUpper(strings.Join(command, " "))
 			if err != nil || v.Kind == resp.KindError || strings.HasPrefix(line, "DEBUG ") || strings.HasPrefix(line, "WAIT ") || strings.Contains(line, " STORE ") && strings.Contains(line, " STOREDIST ") {
@@ -97,6 +97,14 @@ func known(t *testing.T, commands [][]string, servers ...testkit.Doer) (left [][
 		}
 	}
 	return left
+}
+
+func showsContents(command []string) bool {
+	has := func(from int, word string) bool {
+		return slices.ContainsFunc(command[min(from, len(command)):], func(arg string) bool { return strings.EqualFold(arg, word) })
+	}
+	name := strings.ToUpper(command[0])
+	return name == "ZADD" && has(2, "INCR") || (name == "XCLAIM" || name == "XAUTOCLAIM") && !has(6, "JUSTID")
 }
 
 func both(a, b []string) (common []string) {

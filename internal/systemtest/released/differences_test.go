@@ -26,9 +26,19 @@ const (
 `
 )
 
+// WATCH missed the changes of consumer groups, and so a transaction could drop a pending entry.
+var watchSeesGroups = correction{"engine/streams/testdata/block.txt", "OK\nOK\nQUEUED\n1) (integer) 2\n", "OK\nOK\nQUEUED\n(nil)\n"}
+
 // corrections are listed by commit.
 var corrections = map[string][]correction{
+	"0c7ac765": {
+		watchSeesGroups,
+		// A part of a chunk cannot be told from a chunk that has lost bytes.
+		{"engine/internal/sketch/testdata/bloom.txt", "BF.LOADCHUNK grows 5 ab\n", "BF.LOADCHUNK grows 9 abcdefgh\n"},
+		{"engine/internal/sketch/testdata/bloom.txt", `"U\x03ab\x0e\xc4@}"`, `"abcdefgh"`},
+	},
 	"8aeb63b": {
+		watchSeesGroups,
 		// The refusal broke programs of 0.4.0, which took the items of a bytearray.
 		{"python/tests/test_commands.py", `(TypeError, "list or a set", (bytearray(b"ab"), None, "orset")),`, ""},
 		// Chinese is no unknown language any more.
@@ -39,6 +49,7 @@ var corrections = map[string][]correction{
 		{"engine/internal/json/testdata/documents.txt", "   8) (empty array)\nOK\n", "   8) (empty array)\n" + sketchModule + "OK\n"},
 	},
 	"55302a5": {
+		watchSeesGroups,
 		// These replies list what the server has, and would be wrong without JSON, search and sketches.
 		{"engine/server/testdata/acl.txt", "22) \"scripting\"\n", "22) \"scripting\"\n23) \"json\"\n24) \"search\"\n" + sketchCategories},
 		{"engine/server/testdata/scripting.txt", "MODULE LIST\n----\n(empty array)", "MODULE LIST\n----\n...\n~~.*\"ReJSON\"\n..."},
@@ -54,6 +65,13 @@ const noTypeError = "TypeError not raised"
 
 // pythonFailures are the Python tests that fail, by commit, file and name. Each failure of a test must match its expression.
 var pythonFailures = map[string]map[string]map[string]string{
+	// 0.6.0 only warned of a backend that does not roll back.
+	"0c7ac765": {
+		"test_storage_mistakes.py": {
+			"test_a_harmless_mistake_still_serves": "does not roll back",
+			"test_transactions_of_a_real_store":    "does not roll back",
+		},
+	},
 	// 0.5.0 refused these writes on a suspicion, and with them correct programs that a write cannot tell apart,
 	// which the comments name. The writes now warn.
 	"8aeb63b": {
