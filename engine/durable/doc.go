@@ -7,7 +7,7 @@
 // is replayed, for "hyperkv check" as well. deleted.go replaces files that somebody deletes under the running server,
 // and foreign.go leaves alone what somebody puts in their place. logbudget.go keeps the log from filling the
 // disk, and fulldisk.go has the ways out of a full disk. replaylimit.go keeps a replay into a storage backend within
-// max_memory. redisfiles.go is the first start in the directory of a Redis.
+// max_memory, and readerlimit.go that of a tool. redisfiles.go is the first start in the directory of a Redis.
 // The tests are where there are programs to kill: see docs/testing.md.
 //
 // # A reply leaves when its write is durable

@@ -441,6 +441,13 @@ func (d *Data) play(ctx context.Context, open func(*engine.Engine, storage.Backe
 	if b, err = d.loadBasis(ctx, disk.Reading{}, false); err != nil {
 		return b, found, err
 	}
+	if d.checkpointed() && d.salvage == nil { // a salvage may have the backend itself, and stores one checkpoint at its end
+		done, err := d.limitReader()
+		if err != nil {
+			return b, found, err
+		}
+		defer done()
+	}
 	options := d.journalOptions()
 	options.Disk = disk.Reading{} // the medium may be read-only
 	options.Progress = func(bytes int) error { return d.progress(ctx, bytes) }

@@ -57,7 +57,7 @@ type counts struct {
 // Options say which backend to open.
 type Options struct {
 	Name, Dir string
-	// ReadOnly is for one who takes no checkpoints.
+	// ReadOnly leaves the backend unchanged: checkpoints go to an overlay.
 	ReadOnly bool
 	// Discard is backend.Options.Discard.
 	Discard bool
@@ -84,6 +84,9 @@ func Open(e *engine.Engine, o Options) (*Store, error) {
 	options.Discard, options.Outages = o.Discard, s
 	if s.backend, err = open(options); err != nil {
 		return nil, fmt.Errorf("open the %s backend in %s: %w", o.Name, o.Dir, err)
+	}
+	if o.ReadOnly {
+		s.backend = newOverlay(s.backend)
 	}
 	s.roundOver.Store(&noRound)
 	e.SetStorage(s)

@@ -14,6 +14,10 @@ import (
 	"time"
 
 	"hyperkv/cmd/hyperkv/server"
+	"hyperkv/engine"
+	"hyperkv/engine/durable"
+	"hyperkv/engine/embedded"
+	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/backend"
 )
@@ -22,13 +26,15 @@ import (
 const largeValues, largeBytes = 64, 384 << 10
 
 // watchData follows the memory of a server's data until peak is called. It may miss a peak, but never reports too much.
-func watchData(s *server.Server) (peak func() int64) {
+func watchData(s *server.Server) (peak func() int64) { return watchEngine(s.Engine()) }
+
+func watchEngine(e *engine.Engine) (peak func() int64) {
 	var most int64
 	var stopped atomic.Bool
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for ; !stopped.Load(); time.Sleep(100 * time.Microsecond) {
-			most = max(most, s.Engine().Shards.Bytes())
+			most = max(most, e.Shards.Bytes())
 		}
 	})
 	return func() int64 {
@@ -55,6 +61,32 @@ func startWithinLimit(t *testing.T, name string, settings ...string) inside {
 	}
 	must(t, err)
 	return s
+}
+
+// readWithinLimit recovers a directory as the tools do, within smallLimit, and returns the digest of its data.
+func readWithinLimit(t *testing.T, dir string, shards int, site bool) string {
+	t.Helper()
+	settings := map[string]string{"data_dir": dir, "max_memory": strconv.Itoa(smallLimit), "worker_threads": strconv.Itoa(shards), "enable_debug_command": "yes"}
+	if site {
+		settings["site_id"] = "1"
+	}
+	cfg, err := config.FromMap(settings)
+	must(t, err)
+	e, err := engine.New(engine.Options{Config: cfg, Families: embedded.Families()})
+	must(t, err)
+	d := durable.New(e, durable.Options{Config: cfg})
+	defer d.Close()
+	defer e.Close()
+	peak := watchEngine(e)
+	_, err = d.Play(t.Context())
+	wantPeakWithinLimit(t, peak())
+	must(t, err)
+	c, err := e.NewClient()
+	must(t, err)
+	defer c.Close()
+	digest, err := c.Do("DEBUG", "DIGEST")
+	must(t, err)
+	return digest.Text()
 }
 
 // eachLarge runs commands, which semicolons divide, for each large value. $ is its key, and # its number.
@@ -134,6 +166,9 @@ func TestReplayStaysWithinLimit(t *testing.T) {
 			digest := p.ask("DEBUG DIGEST")
 			p.Kill()
 
+			if got := readWithinLimit(t, settings["data_dir"], c.shardsThen, c.site); got != digest {
+				t.Errorf("a tool reads the digest %s, want %s", got, digest)
+			}
 			s := startWithinLimit(t, c.backend, append(again, fmt.Sprint("worker_threads=", c.shardsThen))...)
 			s.expect("DEBUG DIGEST", digest)
 			s.do("SET small v")
