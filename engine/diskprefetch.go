@@ -118,7 +118,7 @@ func (p *diskPrefetch) prefetch(args [][]byte) outcome {
 	}
 	defer l.needs.Reset()
 	crowded := l.grows && e.Shards.Crowded() && e.writeRefusal(true) == nil ||
-		l.writes && e.Shards.CopiesTooManyPages() && e.writeRefusal(false) == nil
+		l.writes && e.Shards.CopiesTooManyPages() && e.writeRefusal(false) == nil && e.diskRoom.stalled.Load() == nil
 	var cached *shard.CachedFetch
 	ready := e.closed.load()&(closedLoading|closedBusy) != 0 // the gate refuses the first
 	if !ready && !crowded {

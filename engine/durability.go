@@ -16,7 +16,9 @@ import (
 // Durability is what keeps the data beyond the process, as far as the engine has to know.
 // Immutable; its functions are safe for concurrent use.
 type Durability struct {
-	State func() DurabilityState
+	// FreeBytes, if set, is the disk space that a write can take without touching a reserve.
+	FreeBytes func() int64
+	State     func() DurabilityState
 	// Snapshot asks for a snapshot, and returns what its end will be told to. While one is
 	// taken it returns ErrSnapshotBusy, or, with queue, asks for another one behind it.
 	Snapshot func(why SnapshotReason, queue bool) (over <-chan error, err error)

@@ -15,6 +15,7 @@ import (
 
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/processors"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -118,11 +119,14 @@ type Engine struct {
 	writesRefused atomic.Pointer[resp.Error]
 	// growthRefused is the same for commands that may need more room.
 	growthRefused atomic.Pointer[resp.Error]
+	diskRoom      diskRoom
 	// storageOutage is why no command may change anything while the process of the storage backend is unavailable.
 	storageOutage atomic.Pointer[resp.Error]
 	// durability is what keeps the data beyond the process; nil when nothing does.
 	durability atomic.Pointer[Durability]
 
+	// Volumes has the accounts of the volumes on which the engine's data is kept.
+	Volumes diskspace.Volumes
 	// Cutting is held by whoever takes a snapshot.
 	Cutting sync.Mutex
 	// SpoolDir is where a snapshot may have a temporary file. It is nil for a server that keeps nothing on disk.
@@ -299,6 +303,7 @@ func Governed(c *config.Config) bool {
 
 // Close stops the engine and gives its memory back. All loops must be gone.
 func (e *Engine) Close() {
+	defer e.Volumes.Close()
 	e.RequestShutdown()
 	<-e.stopped
 	e.EndTransfers()

@@ -190,9 +190,12 @@ func (s *Session) activeRules(wanted ruleSet) ruleSet {
 		active |= ruleTenant
 	}
 	if s.multi != nil {
-		active |= ruleNoMulti | ruleMemoryToQueue
+		active |= ruleNoMulti | ruleMemoryToQueue | ruleStorage
 	} else {
 		active |= ruleArguments // EXEC does not split a command, so there its body finds what is wrong
+	}
+	if s.input.large != nil { // which may not fit on the disk, like a transaction
+		active |= ruleStorage
 	}
 	if s.Restricted() {
 		active |= ruleSubscribed
@@ -395,14 +398,6 @@ func (a attempt) checkScriptRecord() error {
 func (a attempt) checkMemory() error {
 	if a.engine.outOfMemory() {
 		return resp.ErrOOM
-	}
-	return nil
-}
-
-// checkStorage refuses writes while the AOF, snapshots or the storage backend fail.
-func (a attempt) checkStorage() error {
-	if refusal := a.engine.writeRefusal(a.flags&DenyOOM != 0); refusal != nil {
-		return *refusal
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"io"
 	"strings"
 
-	"hyperkv/internal/diskspace"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -27,35 +26,6 @@ type StorageStatus struct {
 // BackendFails is the reply to writes while a backend cannot be written.
 func BackendFails(err error) resp.Error {
 	return resp.Error("MISCONF The storage backend cannot be written: " + err.Error())
-}
-
-// SetStorageFull says whether the backend has reached its size. Then only what needs no more room may be written.
-func (e *Engine) SetStorageFull(full bool) {
-	var refusal *resp.Error
-	if full {
-		refusal = new(resp.Error("OOM The storage backend has reached storage_max_disk: delete keys, or raise it"))
-	}
-	e.growthRefused.Store(refusal)
-}
-
-// SetVolumeFull is SetStorageFull(true) for a backend that has reached the size which its disk allows.
-func (e *Engine) SetVolumeFull() { e.growthRefused.Store(new(errVolumeFull)) }
-
-const errVolumeFull resp.Error = "MISCONF The storage backend cannot be written: no space left on device, except for deletions: delete keys, or add space"
-
-// longUnitBytes is from which size on a unit may not fit into the room that a backend leaves on its disk.
-const longUnitBytes = 1 << 20
-
-// VolumeRefusal is why so many bytes of values are not to be added in one unit, nil as a rule. They would take the room that
-// deletions need: the log and the backend have them both for a while. The caller holds no turn.
-func (e *Engine) VolumeRefusal(bytes int) error {
-	if refusal := e.growthRefused.Load(); refusal != nil && *refusal == errVolumeFull {
-		return errVolumeFull
-	}
-	if dir := e.SpoolDir.Load(); bytes >= longUnitBytes && dir != nil && e.hasBackend() && diskspace.Free(*dir) < int64(bytes)*5/2 {
-		return errVolumeFull
-	}
-	return nil
 }
 
 // SetStorageOutage refuses writes from this moment on, until it is called with nil. A write that was let in after its

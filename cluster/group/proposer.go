@@ -151,14 +151,20 @@ func (p *proposer) compact() {
 	}
 }
 
-// neededFrom lowers an index to the last entry of each follower that answers.
+// neededFrom lowers an index to the last entry of each follower that answers, and takes entries.
 func (p *proposer) neededFrom(index uint64) uint64 {
 	if c := p.contacts.Load(); c != nil && c.leads() {
 		c.mu.Lock()
-		defer c.mu.Unlock()
-		for _, f := range c.followers {
+		matched := map[string]uint64{}
+		for id, f := range c.followers {
 			if time.Since(f.sent) < writeSlow {
-				index = min(index, f.matched.index)
+				matched[NodeOf(id)] = f.matched.index
+			}
+		}
+		c.mu.Unlock()
+		for node, last := range matched {
+			if p.o.Paused == nil || !p.o.Paused(node) {
+				index = min(index, last)
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -68,6 +69,9 @@ func (in *instance) receiveAppend(header raft.RPCHeader, q *request) (answer, er
 			return answer{}, in.stopFor(errDiverged)
 		}
 	}
+	if in.lacksRoomFor(q) {
+		return answer{}, errNoRoom
+	}
 	// Raft would commit up to the end of its log, where entries of a former leader may be left.
 	committed := min(q.committed, q.end())
 	resp, err := pass[raft.AppendEntriesResponse](in, &raft.AppendEntriesRequest{
@@ -86,6 +90,20 @@ func (in *instance) receiveAppend(header raft.RPCHeader, q *request) (answer, er
 		}
 	}
 	return answer{term: resp.Term, yes: resp.Success, last: mark{index: resp.LastLog}}, err
+}
+
+var errNoRoom = errors.New("the replica's disk has no room for entries")
+
+// lacksRoomFor reports whether Raft would store entries of a request that the disk does not take. Heartbeats and offers of snapshots pass.
+func (in *instance) lacksRoomFor(q *request) bool {
+	if in.o.HasRoom == nil || len(q.entries) == 0 {
+		return false
+	}
+	bytes := 0
+	for _, e := range q.entries {
+		bytes += headerBytesMax + len(e.Data)
+	}
+	return !in.o.HasRoom(bytes) && (q.at.index == 0 || in.has(q.at))
 }
 
 // has says that the log has an entry. One that it has accepted may have been lost with the power.

@@ -37,6 +37,10 @@ type Options struct {
 	SpareBytes func(lastBytes int64) int64
 	// Needed, if set, says from which entry on the log stays for a Reader, as far as that takes at most bytesMax before a snapshot.
 	Needed func() (index uint64, bytesMax int64)
+	// HasRoom, if set, says whether the log's disk takes entries of so many bytes. A follower refuses those that it does not, and stays
+	// behind until there is room. Paused, if set, says whether another node does so. Neither may block.
+	HasRoom func(bytes int) bool
+	Paused  func(node string) bool
 	// BaseTimeout is the same for all replicas of the group, and none uses a shorter timeout; default NodeOptions.Timeout.
 	// Leases and heartbeats go by BaseTimeout, so they are right for a follower with any timeout.
 	BaseTimeout time.Duration

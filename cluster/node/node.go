@@ -11,6 +11,7 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/peer"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 )
@@ -57,6 +58,9 @@ type Options struct {
 	ShardBytes func() []int64
 	// MasterSubscribers, Indexing and BackendFails, if set, return those of the node's Report. They must not block.
 	MasterSubscribers, Indexing, BackendFails func() bool
+	// Disk, if set, returns that of the node's Report, and HasRoom is that of group.Options for the groups with keys. They must not block.
+	Disk    func() diskspace.Level
+	HasRoom func(bytes int) bool
 	// Stream, if set, returns that of the node's Report, and StreamBytes how much of its log a group keeps for streams. They must not block.
 	Stream      func() *topology.Stream
 	StreamBytes func() int64

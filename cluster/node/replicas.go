@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hyperkv/cluster/group"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/topology"
 )
 
@@ -22,6 +23,7 @@ type replica struct {
 	leaderSeen   atomic.Pointer[time.Time]     // when the group was last known to have one
 	changing     atomic.Bool                   // its members are being changed
 	ledAt        atomic.Pointer[time.Time]     // when its last leadership began
+	lacksRoom    atomic.Bool                   // it has stopped, or could not start, on a full disk: see disks.go
 
 	// Owned by steer.
 	member          string    // as which it runs
@@ -120,8 +122,17 @@ func (n *Node) logNewcomers(old, t *topology.Topology) {
 	}
 }
 
-// place starts, forces or erases the replica of a group.
+// place starts, forces or erases the replica of a group. What finds no room on the disk is left to resumeReplicas.
 func (n *Node) place(t *topology.Topology, number int) error {
+	err := n.placeOnce(t, number)
+	if diskspace.Exhausted(err) {
+		n.replicaOf(t, number).lacksRoom.Store(true)
+		return nil
+	}
+	return err
+}
+
+func (n *Node) placeOnce(t *topology.Topology, number int) error {
 	g, r := &t.Groups[number], n.replicaOf(t, number)
 	o := group.Options{
 		Group: uint16(t.LogOf(number)), Incarnation: g.Added[n.id], Log: n.o.Log(t.LogOf(number)), State: &n.meta,
@@ -131,6 +142,7 @@ func (n *Node) place(t *topology.Topology, number int) error {
 	if number != t.Meta() {
 		o.State, o.Lax, o.SnapshotBytes = n.host.State(number), n.o.Lax, n.o.SnapshotBytes
 		o.SnapshotAfter, o.SpareBytes = n.o.SnapshotAfter, n.o.SpareBytes
+		o.HasRoom, o.Paused = n.o.HasRoom, func(id string) bool { return n.diskOf(id) == diskspace.Spent }
 		o.Lasting, _ = o.State.(group.Lasting)
 		if log := t.LogOf(number); n.o.StreamBytes != nil {
 			o.Needed = func() (uint64, int64) { return n.neededByStreams(log) }
@@ -157,20 +169,26 @@ func (n *Node) place(t *topology.Topology, number int) error {
 	} else if recovers && g.Recovered.Empty {
 		o.Founders = []string{memberOf(g, n.id)}
 	}
+	if err := o.Log.Sync(); err != nil { // a replica that has stopped on a full disk may have left entries that are only in memory
+		return err
+	}
 	running, err := n.groups.Start(o)
 	if err == nil {
 		r.member = memberOf(g, n.id)
 		r.running.Store(running)
-		go n.mourn(number, running)
+		go n.mourn(number, r, running)
 	}
 	return err
 }
 
 // mourn waits for the end of a replica. What its state cannot apply would fail on the other nodes too, and must not
 // end all their groups; anything else is the matter of this node or its disk.
-func (n *Node) mourn(number int, r *group.Replica) {
-	<-r.Stopped()
-	switch err := r.Err(); {
+func (n *Node) mourn(number int, r *replica, running *group.Replica) {
+	<-running.Stopped()
+	switch err := running.Err(); {
+	case diskspace.Exhausted(err):
+		n.log.Error("a replica pauses until its disk has room", "group", number, "err", err)
+		r.lacksRoom.Store(true)
 	case errors.Is(err, group.ErrApply):
 		n.log.Error("a replica has stopped", "group", number, "err", err)
 	case !errors.Is(err, group.ErrClosed):

@@ -89,6 +89,7 @@ func (n *Node) report() topology.Report {
 		report.MasterSubscribers = n.o.MasterSubscribers != nil && n.o.MasterSubscribers()
 		report.Indexing = n.o.Indexing != nil && n.o.Indexing()
 		report.BackendFails = n.o.BackendFails != nil && n.o.BackendFails()
+		report.Disk = n.ownDisk()
 		if report.Stream = n.ownStream(); n.o.Primary != nil {
 			report.Primary = n.o.Primary()
 		}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"hyperkv/cluster/group"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/topology"
 )
 
@@ -20,7 +22,8 @@ const steerEvery = 200 * time.Millisecond
 func (n *Node) steer() {
 	clientCards := n.o.ClientCards
 	for wasCalm := true; Tick(n.ctx, steerEvery, n.wake); {
-		if err := n.adoptOffered(); err != nil {
+		// A topology for which the disk has no room stays offered.
+		if err := cmp.Or(n.resumeReplicas(), n.adoptOffered()); err != nil && !diskspace.Exhausted(err) {
 			n.host.Fail(err)
 			return
 		}

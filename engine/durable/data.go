@@ -20,6 +20,7 @@ import (
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/fileguard"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/redisfiles"
@@ -118,7 +119,7 @@ type Options struct {
 	Log      *slog.Logger    // nil: discard
 	By       string          // who uses the data directory: datadir.Holder.Command
 
-	// Lost is called when the journal cannot be written under aof_fsync_policy always. What
+	// Lost is called when the journal cannot be written under aof_fsync_policy always, except for lack of room. What
 	// it was to hold may be lost, and nobody knows it: so nothing may be answered from then
 	// on, and the dataset is what a new start finds. Any goroutine, more than once.
 	Lost func(err error)
@@ -147,7 +148,9 @@ func New(e *engine.Engine, o Options) *Data {
 		claim:   datadir.NewClaim(datadir.Holder{PID: os.Getpid(), Version: engine.Version, Command: o.By}),
 		changed: make(chan struct{}, 1), settling: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{})}
 	d.saver, d.files = newSaver(d), d.newGuard()
+	d.files.MakeRoom = d.drawReserve
 	d.budget.allowanceBytes.Store(unlimitedBytes)
+	d.budget.retry.postpone()
 	d.policy.Store(int32(policies[e.Params.String("appendfsync")]))
 	e.Params.OnChange("appendfsync", func(value string) error {
 		d.policy.Store(int32(policies[value]))
@@ -208,7 +211,7 @@ func (d *Data) Start(ctx context.Context) error {
 	})
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
 		Logged: d.needsNoSnapshot, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
-		Waited: d.waited})
+		Waited: d.waited, FreeBytes: d.freeBytes})
 	d.review() // before any client writes: the AOF may have nearly filled the disk already
 	go d.watch()
 	return nil
@@ -449,10 +452,11 @@ func (d *Data) Committed(t Ticket) Ticket {
 	return t
 }
 
-// failed says that replies may not leave. With aof_fsync_policy always that is the end, unless files of the journal were
-// deleted or changed: then memory has the only copy of the dataset, and the saver replaces the journal.
+// failed says that replies may not leave. With aof_fsync_policy always that is the end, unless the journal only lacks room, and
+// goes on when there is some. Nor is it if files of the journal were deleted or changed: then memory has the only copy of the dataset,
+// and the saver replaces the journal.
 func (d *Data) failed(j *journal.Journal, err error) Ticket {
-	if j.Policy() == journal.Always && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fileguard.ErrChanged) {
+	if j.Policy() == journal.Always && !journal.LacksRoom(err) && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fileguard.ErrChanged) {
 		d.o.Lost(err)
 	}
 	d.applyRefusal()
@@ -515,16 +519,23 @@ func (d *Data) refusal() resp.Error {
 	if why := d.backend.Refusal(); why != "" {
 		return why
 	}
-	e := d.engine
-	if e.SavesAtEnd() && e.Params.Bool("stop-writes-on-bgsave-error") && d.saver.state().LastError != nil {
+	if err := d.saver.state().LastError; d.stopsWrites(err) && !diskspace.Exhausted(err) { // a full disk takes deletions: see reviewBudget
 		return resp.ErrMisconf
 	}
 	return ""
 }
 
+// stopsWrites reports whether the error of the last snapshot is a reason to refuse writes.
+func (d *Data) stopsWrites(err error) bool {
+	return err != nil && d.engine.SavesAtEnd() && d.engine.Params.Bool("stop-writes-on-bgsave-error")
+}
+
 // Unwritable is why writes are refused at present, nil as a rule. Any goroutine may call it, once Start has returned.
 func (d *Data) Unwritable() error {
 	why := d.applyRefusal()
+	if spent := d.engine.SpentDisk(); why == "" && spent != nil {
+		why = resp.Error(spent.Error())
+	}
 	if err := d.saver.state().LastError; why == resp.ErrMisconf && err != nil { // Redis' text names no cause
 		return fmt.Errorf("writes are refused: %w", err)
 	} else if why != "" {

@@ -5,8 +5,8 @@
 // Start with Data in data.go. recovery.go brings the data back at a start. saver.go decides when snapshots are taken,
 // and switches the log on and off. basis.go chooses the snapshot that a start loads and the position from which the log
 // is replayed, for "hyperkv check" as well. deleted.go replaces files that somebody deletes under the running server,
-// and foreign.go leaves alone what somebody puts in their place. logbudget.go keeps the log from filling the
-// disk, and fulldisk.go has the ways out of a full disk. replaylimit.go keeps a replay into a storage backend within
+// and foreign.go leaves alone what somebody puts in their place. account.go keeps the log from filling the
+// disk, and fulldisk.go has the last ways out of a full one. replaylimit.go keeps a replay into a storage backend within
 // max_memory, and readerlimit.go that of a tool. redisfiles.go is the first start in the directory of a Redis.
 // The tests are where there are programs to kill: see docs/testing.md.
 //

@@ -17,6 +17,8 @@ import (
 	"hyperkv/shard"
 )
 
+// The account of the volume keeps a journal from failing for lack of room, as long as the reserve lasts (account.go). This is the last resort.
+//
 // A journal that has failed goes on by itself when the disk has room. In three cases the server has no journal instead,
 // although it should have one. Data.unkept says why, and clients' writes are refused:
 //
@@ -95,9 +97,6 @@ func (skipper) Play([]journal.Effect, bool) error { return nil }
 func (d *Data) openReplayed(b *Basis) (*journal.Journal, error) {
 	options := d.journalOptions()
 	options.Player = newSkipper
-	if options.Policy == journal.Always && !d.hasRoom(d.roomToOpen()) { // the first write would end the server
-		return nil, fmt.Errorf("open the journal in %s: %w", options.Dir, syscall.ENOSPC)
-	}
 	if _, err := b.Journal(&options); err != nil {
 		return nil, err
 	}
@@ -141,6 +140,18 @@ func (d *Data) logFailure() error {
 	return d.unkept.get()
 }
 
+// logDeadEnd is logFailure, and also an error for a journal on a spent volume, which has no room to begin the segments of a rewrite.
+// A backend on that volume could not take a checkpoint either, so its journal stays.
+func (d *Data) logDeadEnd() error {
+	err := d.logFailure()
+	if err == nil && d.engine.DiskLevel() == diskspace.Spent && (!d.checkpointed() || d.logAccount() != d.rewriteAccount()) {
+		return errSpent
+	}
+	return err
+}
+
+var errSpent = fmt.Errorf("the reserve of the disk is used up: %w", syscall.ENOSPC)
+
 // repairLog is called once a second, and when a replica waits for its failed journal.
 func (s *saver) repairLog() {
 	d, r := s.d, &s.repair
@@ -157,7 +168,7 @@ func (s *saver) repairLog() {
 		s.reopenLog()
 	}
 	switch {
-	case !diskspace.Exhausted(d.logFailure()):
+	case !diskspace.Exhausted(d.logDeadEnd()):
 		r.snapshot = retry{}
 		r.snapshot.postpone() // a failure may pass
 	case r.snapshot.due() && (d.checkpointed() || d.engine.SnapshotsEnabled()) && !s.state().Running:
@@ -230,7 +241,7 @@ func (s *saver) attachReopened(j *journal.Journal) (attached bool) {
 func (s *saver) supersedesLog() bool {
 	d := s.d
 	if j := d.journal.Load(); j != nil {
-		return j.Failed() != nil
+		return j.Failed() != nil || d.logFailure() == nil && d.logDeadEnd() != nil
 	}
 	return s.repair.reopen != nil || diskspace.Exhausted(d.unkept.get())
 }
@@ -242,7 +253,7 @@ func (s *saver) supersedesLog() bool {
 // if the journal works again.
 func (s *saver) supersedeLog(ctx context.Context) (m snapshots.Manifest, dirty uint64, err error) {
 	d := s.d
-	j, cause := d.journal.Load(), d.logFailure()
+	j, cause := d.journal.Load(), d.logDeadEnd()
 	if cause == nil {
 		return s.write(ctx, continuesLog)
 	}

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -344,13 +345,14 @@ func (s *saver) next() bool {
 	if asked {
 		err := s.mendFiles(r.why)
 		if err == nil {
-			if s.taking = r; r.early {
+			if s.taking = r; r.early || r.why == engine.SnapshotRewrite && s.d.engine.DiskLevel() != diskspace.Roomy {
 				s.makeRoomForEarly()
 			}
 			err = s.take(ctx, r.why, false)
 			s.taking = wanted{}
 		}
 		if r.early && err != nil && !isCancelled(ctx) {
+			s.d.budget.failedDatasetBytes.Store(s.d.engine.Shards.Bytes())
 			s.d.budget.failedRewrites.Add(1)
 		}
 		s.mu.Lock()
@@ -455,10 +457,8 @@ func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool)
 	err := s.restoreFolders()
 	checkpoints := s.d.checkpointed() && why == engine.SnapshotRewrite
 	if err == nil && checkpoints {
-		if j := s.d.journal.Load(); j != nil {
-			if cause := j.Failed(); cause != nil { // a checkpoint that fails may be there all the same, so the journal cannot stay
-				s.giveUpLog(cause)
-			}
+		if s.d.journal.Load() != nil && s.supersedesLog() { // a checkpoint that fails may be there all the same, so the journal cannot stay
+			s.giveUpLog(cmp.Or(s.d.logDeadEnd(), errSpent))
 		}
 		err = s.checkpoint(begin)
 	} else if err == nil {

@@ -10,7 +10,6 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/storage"
 	"hyperkv/engine/tiering"
-	"hyperkv/internal/diskspace"
 	"hyperkv/persist/datadir"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -145,14 +144,6 @@ func (a anchor) Cut(*shard.Call) tiering.Place {
 func (a anchor) Secure() error { return a.files.sync() }
 
 func (anchor) Flushed(tiering.Place) {}
-
-// ReservedBytes keeps the backend from taking the room of the next Raft snapshot.
-func (a anchor) ReservedBytes(dir string) int64 {
-	if !diskspace.Shared(dir, a.files.path(logFolder)) {
-		return 0
-	}
-	return a.files.store.SnapshotRoom()
-}
 
 // checkpoint takes one and flushes it, so that a start has little to repeat and no snapshot to load.
 func (d *Dataset) checkpoint() {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"hyperkv/cluster/node"
@@ -146,6 +147,7 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.sharing.start(d)
 	d.scripts.start(d)
 	d.courier.start(d)
+	d.openAccount()
 	d.saver.start(d)
 	d.node.Handle("arrival", d.answerArrival)
 	d.node.Handle("intake", d.answerDeed)
@@ -168,6 +170,8 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.running.Go(d.audit)
 	d.running.Go(d.scripts.compare)
 	d.running.Go(d.saver.schedule)
+	d.running.Go(d.tendVolume)
+	d.running.Go(d.relieveVolume)
 	d.running.Go(d.watchListing)
 	d.running.Go(d.tendIntake)
 	d.running.Go(d.watchFiles)
@@ -191,6 +195,9 @@ func (d *Dataset) Ready() error {
 	}
 	if err := engine.DiskStall("the Raft log", d.files.store.SyncingFor()); err != nil {
 		return err
+	}
+	if d.node.OutOfRoom() {
+		return fmt.Errorf("the Raft log cannot be written: %w", syscall.ENOSPC)
 	}
 	s := d.Status()
 	if s.Topology == nil {

@@ -57,6 +57,9 @@ type files struct {
 	room     int                // the identity.Room that a new node has found at its start
 	store    *raftlog.Store
 	kept     keptTopology
+	// account is that of the log's volume, nil until the node starts. grown says that the files have taken more of the volume.
+	account atomic.Pointer[diskspace.Account]
+	grown   chan struct{}
 }
 
 // An identity ties a data directory to a node and its cluster.
@@ -84,7 +87,8 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	if why := f.claim.Unguarded(); why != nil {
 		log.Warn("the file system has no locks: see to it that no other server uses this data directory", "data_dir", c.DataDir, "err", why)
 	}
-	f.disk = f.newGuard()
+	f.disk, f.grown = f.newGuard(), make(chan struct{}, 1)
+	f.disk.MakeRoom = f.drawReserve
 	if err = cmp.Or(datadir.RequireComplete(c.DataDir), origin.RequireOwn(c.DataDir), f.disk.Adopt()); err == nil {
 		err = f.identify(c)
 	}
@@ -97,7 +101,7 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	if err == nil {
 		f.store, err = raftlog.Open(raftlog.Options{
 			Disk: f.disk, Dir: f.path(logFolder), Identity: f.identity.Number, Boot: disk.Boot(f.dir), Log: log,
-			Staged: c.AOFStaging != "no", StagingForced: c.AOFStaging == "yes",
+			Staged: c.AOFStaging != "no", StagingForced: c.AOFStaging == "yes", FreeBytes: f.freeBytes, Reserved: f.noteReserved,
 			SegmentBytes: int(min(max(min(snapshotBytes, diskspace.Free(f.dir)/logDiskParts)/4, segmentBytesMin), segmentBytesMax)),
 		})
 	}

@@ -27,7 +27,7 @@ type saver struct {
 func (s *saver) start(d *Dataset) {
 	s.Dataset = d
 	d.engine.SetDurability(engine.Durability{
-		State: s.durability, Snapshot: s.request, CancelSave: s.cancelSave, Sync: d.files.sync, Logged: func() bool { return true },
+		State: s.durability, Snapshot: s.request, CancelSave: s.cancelSave, Sync: d.files.sync, Logged: func() bool { return true }, FreeBytes: d.unitBytes,
 		Synced: func() bool { return d.o.Params.String("appendfsync") == "always" },
 	})
 }

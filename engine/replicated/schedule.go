@@ -8,7 +8,7 @@ import (
 	"hyperkv/engine"
 )
 
-// A node takes snapshots for two reasons. Each group takes one when its Raft log has grown enough (logbudget.go), and
+// A node takes snapshots for two reasons. Each group takes one when its Raft log has grown enough (account.go), and
 // the node takes one of every group at the points of `save` and after snapshot_interval (schedule).
 
 const (

@@ -50,6 +50,8 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 		MasterSubscribers: func() bool { return d.engine.HasMasterSubscribers() },
 		Indexing:          d.isIndexing,
 		BackendFails:      func() bool { return d.backend.Failed() != nil },
+		Disk:              d.logBudget.diskLevel,
+		HasRoom:           d.hasRoom,
 		ShardBytes:        d.shardBytes,
 		Probe:             d.probe,
 		Confirmed:         func() { d.engine.ReviewLogins() },

@@ -278,6 +278,7 @@ func (r *report) persistence() {
 	} else {
 		r.text("aof_last_write_status", "err")
 	}
+	r.bool("disk_full", r.e.DiskIsFull())
 	if state.Log {
 		r.int("aof_current_size", state.Bytes)
 		r.int("aof_base_size", shots.LastBytes)

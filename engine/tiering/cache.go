@@ -1,9 +1,6 @@
 package tiering
 
 import (
-	"errors"
-	"io"
-	"math"
 	"sync/atomic"
 	"time"
 
@@ -22,9 +19,6 @@ type cache struct {
 	liveBytes, storedBytes int64
 	// uncollected says that the last wait for a collection has run out of patience.
 	uncollected atomic.Bool
-	// ballast holds space that is given back when the disk is full; nil while there is none.
-	ballast      io.Closer
-	ballastAfter time.Time
 }
 
 const (
@@ -36,8 +30,6 @@ const (
 	checkpointBytesMin = 128 << 10
 	// collectionPatience is how long a checkpoint waits for a Collector, which is asked again every collectionPoll.
 	collectionPatience, collectionPoll = 10 * time.Second, 10 * time.Millisecond
-	// The ballast is this part of the disk, up to ballastBytesMax.
-	ballastParts, ballastBytesMax = 8, 128 << 20
 )
 
 // fits reports whether so much live data is about within its budget.
@@ -50,21 +42,13 @@ func (c *cache) fits(liveBytes int64) bool {
 // moment when RocksDB has both the old and the new files of a collection. It is false for a nil cache.
 func (c *cache) makesRoom() bool { return c != nil && c.fits(c.liveBytes) && !c.uncollected.Load() }
 
-// measureDisk returns the free space and the size of the disk that has the backend's files; no size if that is unknown.
-func (s *Store) measureDisk() (freeBytes, totalBytes int64) {
-	if s.name == backend.External {
-		return math.MaxInt64, 0
-	}
-	return diskspace.Measure(s.dir)
-}
-
 // reviewBudget lets the files take storage_max_disk, but only three quarters of what they could get of the disk: the AOF and
 // snapshots need the rest.
 func (s *Store) reviewBudget() {
 	c := s.cache
 	c.fileBudget = c.limitBytes
-	if free, total := s.unreservedDisk(); total > 0 {
-		if room := max((s.backend.Stats().DiskBytes+free)/4*3, liveParts); c.limitBytes == 0 || room < c.limitBytes {
+	if b, fileBytes := s.reviewAccount(); b.FreeBytes < diskspace.Unlimited {
+		if room := max((fileBytes+b.FreeBytes-b.HeldBytes-b.ClaimBytes)/4*3, liveParts); c.limitBytes == 0 || room < c.limitBytes {
 			c.fileBudget = room
 		}
 	}
@@ -120,35 +104,5 @@ func (s *Store) awaitCollection(stop <-chan struct{}) {
 			return
 		case <-time.After(collectionPoll):
 		}
-	}
-}
-
-// keepBallast holds some space while the disk has plenty, and gives it back when another program has filled the disk. A deletion
-// needs room in the AOF and in the backend before it frees any.
-func (s *Store) keepBallast() {
-	c := s.cache
-	free, total := s.measureDisk()
-	bytes := min(total/ballastParts, ballastBytesMax)
-	if c.ballast == nil && total > 0 && free <= 2*bytes { // the AOF is dropped only behind a flush, and would use up the ballast's room
-		s.flushDue.Store(true)
-	}
-	switch {
-	case c.ballast != nil && (free < bytes/2 || errors.Is(s.Failed(), backend.ErrFull)):
-		c.releaseBallast()
-		s.log.Warn("the disk of the storage backend is full: its reserve is released, and keys are evicted", "reserve_bytes", bytes)
-	case c.ballast == nil && total > 0 && free > 2*bytes && s.Failed() == nil && time.Now().After(c.ballastAfter):
-		var err error
-		if c.ballast, err = diskspace.Hold(s.dir, bytes); err != nil {
-			s.log.Debug("no space can be reserved for a full disk", "err", err)
-			c.ballastAfter = time.Now().Add(time.Minute)
-		}
-	}
-}
-
-// releaseBallast does nothing for a nil cache.
-func (c *cache) releaseBallast() {
-	if c != nil && c.ballast != nil {
-		_ = c.ballast.Close() // the file has no data
-		c.ballast = nil
 	}
 }

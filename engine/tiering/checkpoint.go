@@ -128,11 +128,12 @@ func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 func (s *Store) apply(b *backend.Batch) error {
 	s.writer.sequence++
 	b.Sequence = s.writer.sequence
-	b.Beyond, b.DiskBytes = s.full.Load(), s.volumeLimit()
-	err := s.applyWithRoom(b)
+	b.Beyond = s.full.Load()
+	forSnapshot := s.limitBatch(b)
+	err := s.applyWithRoom(b, forSnapshot)
 	if errors.Is(err, backend.ErrFull) && !b.Beyond { // or deletions could never follow, which make room
 		b.Beyond = true
-		if err = s.applyWithRoom(b); err == nil && !s.cache.makesRoom() {
+		if err = s.applyWithRoom(b, forSnapshot); err == nil && !s.cache.makesRoom() {
 			s.setFull(b.DiskBytes != 0)
 		}
 	}
@@ -147,11 +148,12 @@ const probeBytes = 256 << 10
 
 // probe finds out whether a backend that was full has room again.
 func (s *Store) probe() {
-	b := backend.Batch{DiskBytes: s.volumeLimit()}
+	var b backend.Batch
+	forSnapshot := s.limitBatch(&b)
 	b.Put(backend.Values, backend.Key{}, make([]byte, probeBytes)) // no value has that number
 	b.Delete(backend.Values, backend.Key{})
 	s.writer.sequence++
-	if b.Sequence, s.writer.probed = s.writer.sequence, time.Now(); s.applyWithRoom(&b) == nil {
+	if b.Sequence, s.writer.probed = s.writer.sequence, time.Now(); s.applyWithRoom(&b, forSnapshot) == nil {
 		s.full.Store(false)
 		s.engine.SetStorageFull(false)
 		s.log.Info("the storage backend has room again")

@@ -42,11 +42,12 @@ type Store struct {
 
 	advised advised
 
-	mu      sync.Mutex // held during a checkpoint; guards what follows
-	anchor  Anchor
-	writer  writer
-	sweeper sweeper
-	cache   *cache // nil unless storage_when_full is evict; the pointer does not change
+	mu        sync.Mutex // held during a checkpoint; guards what follows
+	anchor    Anchor
+	accounted time.Time // see reviewAccount
+	writer    writer
+	sweeper   sweeper
+	cache     *cache // nil unless storage_when_full is evict; the pointer does not change
 }
 
 // counts are safe for concurrent use.
@@ -172,7 +173,6 @@ const (
 func (s *Store) run(stop <-chan struct{}) {
 	tick := clock.NewTicker(tickEvery)
 	defer tick.Stop()
-	defer s.cache.releaseBallast()
 	for {
 		s.advise()
 		hurry, hurried := s.hurry, false
@@ -187,7 +187,6 @@ func (s *Store) run(stop <-chan struct{}) {
 		case <-tick.C:
 		}
 		if s.cache != nil {
-			s.keepBallast()
 			s.awaitCollection(stop)
 		}
 		if s.round(hurried) {
@@ -207,6 +206,9 @@ func (s *Store) round(hurried bool) (taken bool) {
 		taken = true
 	default:
 		taken = (since >= s.engine.Params.Duration("storage_checkpoint_interval") || s.full.Load()) && s.hasNews() || s.engine.Shards.Crowded()
+	}
+	if time.Since(s.accounted) >= reviewEvery {
+		s.reviewAccount()
 	}
 	if s.cache != nil && (taken || time.Since(s.cache.reviewed) >= reviewEvery) {
 		s.evictKeys()
@@ -268,7 +270,7 @@ func (s *Store) DemoteAll() (err error) {
 }
 
 // Failed is why the backend is unavailable, or why the last checkpoint has failed; nil as a rule. Writes are to be refused
-// meanwhile.
+// meanwhile. For backend.ErrFull the Store sees to that, and lets deletions through.
 func (s *Store) Failed() error {
 	if err := cmp.Or(s.outage.Load(), s.failure.Load()); err != nil {
 		return *err
@@ -289,22 +291,17 @@ func (s *Store) SetOutage(cause error) {
 
 // report says how writing to the backend has ended.
 func (s *Store) report(err error) {
+	if errors.Is(err, backend.ErrFull) {
+		s.engine.SetStorageStalled(err)
+	} else {
+		defer s.engine.SetStorageStalled(nil)
+	}
 	switch {
 	case err == nil && s.failure.Swap(nil) != nil:
 		s.log.Info("the storage backend is written again")
 	case err != nil && s.failure.Swap(&err) == nil && !errors.Is(err, backend.ErrUnavailable): // which SetOutage has logged
 		s.log.Error("the storage backend cannot be written: writes are refused until it can", "err", err)
 	}
-}
-
-// withRoom calls write, and again if giving up snapshots may have made room.
-func (s *Store) withRoom(write func() error) error {
-	s.engine.Shards.LongAhead()
-	err := write()
-	if errors.Is(err, backend.ErrFull) && s.giveUpViews() {
-		err = write()
-	}
-	return err
 }
 
 // Status implements engine.Storage.

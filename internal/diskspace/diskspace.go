@@ -1,4 +1,3 @@
-// Package diskspace tells how much space a file system has left, and which errors say that it has none.
 package diskspace
 
 import (

@@ -4,8 +4,11 @@ package diskspace
 
 import (
 	"errors"
-	"io"
+	"os"
 )
 
-// Hold takes so many bytes of a folder's file system until Close. Only Linux has it.
-func Hold(string, int64) (io.Closer, error) { return nil, errors.ErrUnsupported }
+// Only Linux holds the reserve. Elsewhere the server leaves the reserve free, and other programs may take it.
+
+func createHold(string) (*os.File, error) { return nil, errors.ErrUnsupported }
+
+func allocate(*os.File, int64, int64) error { return errors.ErrUnsupported }

@@ -7,5 +7,4 @@ import "math"
 // Measure is Free, and also returns the size of the file system, which is 0 if unknown.
 func Measure(string) (freeBytes, totalBytes int64) { return math.MaxInt64, 0 }
 
-// Shared reports whether two paths are known to be on one file system.
-func Shared(_, _ string) bool { return false }
+func locate(path string) (dir string, device uint64) { return path, 0 }

@@ -4,6 +4,7 @@ package diskspace
 
 import (
 	"math"
+	"path/filepath"
 
 	"golang.org/x/sys/unix"
 )
@@ -21,8 +22,11 @@ func bytesOf(system *unix.Statfs_t) (freeBytes, totalBytes int64) {
 	return int64(system.Bavail) * blockBytes(system), int64(system.Blocks) * blockBytes(system)
 }
 
-// Shared reports whether two paths are known to be on one file system.
-func Shared(path, other string) bool {
-	var a, b unix.Stat_t
-	return unix.Stat(path, &a) == nil && unix.Stat(other, &b) == nil && a.Dev == b.Dev
+// locate returns the nearest folder of a path that exists, and its file system.
+func locate(path string) (dir string, device uint64) {
+	var file unix.Stat_t
+	for unix.Stat(path, &file) != nil && path != filepath.Dir(path) {
+		path = filepath.Dir(path)
+	}
+	return path, uint64(file.Dev) //nolint:unconvert // the type depends on the system
 }

@@ -94,7 +94,6 @@ const (
 	unreplicated
 	flushed
 	resynchronized
-	exitOnFullDisk
 	exitAtFirstStart
 	exitOnLock
 	quotaBySlots
@@ -112,7 +111,6 @@ var exceptions = []exception{
 	unreplicated:        {"", "", "sites.md", "Replication is asynchronous"},
 	flushed:             {"", "", "reference/sites.md", "like DEL of each key"},
 	resynchronized:      {"", "", "reference/replication.md", "Each full resync replaces the keys in the primary's slots"},
-	exitOnFullDisk:      {"", "volume always|nodes", "durability.md", "a running server exits instead"},
 	exitAtFirstStart:    {"", "backend disaster full-disk", "reference/durability.md", "A first start that cannot create its backend fails"},
 	exitOnLock:          {"", "backup", "troubleshooting.md", "another process uses it"},
 	fullCopy:            {"", "tight links", "reference/storage.md", "replicas and followers still apply all writes"},

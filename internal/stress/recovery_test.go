@@ -40,10 +40,6 @@ func (w *world) recover() bool {
 		}
 		return s.ready()
 	})
-	if w.has(exceptions[fullCopy].in) && w.await(*patience/4, serves) != nil &&
-		slices.ContainsFunc(w.servers, func(s *server) bool { return s.exitedOnFullDisk }) {
-		w.addDiskSpace()
-	}
 	return w.require(staysDown, serves)
 }
 

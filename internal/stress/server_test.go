@@ -41,7 +41,7 @@ type server struct {
 	isStopping  bool
 	hadFullDisk bool
 	started     time.Time
-	// exitedOnFullDisk says that a process has exited as exitOnFullDisk allows.
+	// exitedOnFullDisk says that a process has exited as exitAtFirstStart allows.
 	exitedOnFullDisk bool
 	// told is closed once the server has taken the operator's last command.
 	told chan struct{}
@@ -121,7 +121,7 @@ func (s *server) kill() {
 	if p == nil {
 		return
 	}
-	mayExit := (s.hadFullDisk || w.has("tight")) && w.has(exceptions[exitOnFullDisk].in) || s.hadFullDisk && w.has(exceptions[exitAtFirstStart].in)
+	mayExit := s.hadFullDisk && w.has(exceptions[exitAtFirstStart].in)
 	if !p.Running() && !s.isStopping && !s.isRedis {
 		text := strings.TrimSpace(p.Log())
 		mayExit = mayExit && namesFullDisk.MatchString(text[max(0, len(text)-4096):])

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/slot"
 )
 
@@ -52,7 +53,7 @@ func (s *Status) successor(number int, leaders []string, weights balance) string
 	cost := func(id string) int {
 		r := s.Reports[id]
 		rests := (r.Links != nil && r.Links.Resting || r.Indexing) && id != leader
-		cost := flagsOf(r.Stopping, r.ClockOff, r.BackendFails)*(isolationMax+1) + min(max(s.Isolation(id), 0), isolationMax) // the worst first
+		cost := flagsOf(r.Stopping, r.ClockOff, r.BackendFails || r.Disk == diskspace.Spent, r.DiskIsFull())*(isolationMax+1) + min(max(s.Isolation(id), 0), isolationMax) // the worst first
 		cost = (cost*8 + flagsOf(s.Topology.Node(id).Draining, id != g.Pinned, rests)) * costOfBadLeader
 		if number == s.Topology.Meta() || id == leader && s.Topology.moves(number) { // a Move begins again under a new leader
 			return cost

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"hyperkv/internal/diskspace"
 )
 
 // A Status is a cluster as one node sees it at a moment. What it points to is not to be changed.
@@ -23,6 +25,9 @@ type Status struct {
 	// Rivals are the addresses of nodes that were heard lately, and belong to another cluster of the same name.
 	Rivals []string `json:"rivals,omitempty"`
 }
+
+// DiskIsFull reports whether the node's volume takes no more data.
+func (r *Report) DiskIsFull() bool { return r.Disk != diskspace.Roomy }
 
 // A Report is what a node says of itself, and how it was heard.
 type Report struct {
@@ -50,6 +55,8 @@ type Report struct {
 	Indexing bool `json:"indexing,omitempty"`
 	// BackendFails reports whether the node refuses all writes, because its storage backend cannot be written.
 	BackendFails bool `json:"backend_fails,omitempty"`
+	// Disk says which writes the volume of the node's Raft log takes. Older versions report none.
+	Disk diskspace.Level `json:"disk,omitempty"`
 	// Stream is nil unless the node collects one.
 	Stream *Stream `json:"stream,omitempty"`
 	// Primary is the address of the server that the node follows by REPLICAOF, while it has a link.

@@ -7,14 +7,32 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+
+	"hyperkv/internal/diskspace"
 )
 
 // OS is the file system of the operating system.
-type OS struct{}
+type OS struct {
+	// MakeRoom, if set, is called when a file or folder has found no room for so many more bytes. If it returns true, the call that has
+	// failed is repeated.
+	MakeRoom func(path string, bytes int64) bool
+}
+
+// withRoom calls change until it has not met a full disk, or no more room can be made.
+func (o OS) withRoom(path string, bytes int64, change func() error) error {
+	for {
+		if err := change(); err == nil || o.MakeRoom == nil || !diskspace.Exhausted(err) || !o.MakeRoom(path, bytes) {
+			return err
+		}
+	}
+}
 
 // Create implements Disk.
-func (OS) Create(name string) (File, error) {
-	f, err := open(name, os.O_CREATE|os.O_EXCL)
+func (o OS) Create(name string) (f File, err error) {
+	err = o.withRoom(name, 0, func() (err error) {
+		f, err = o.open(name, os.O_CREATE|os.O_EXCL)
+		return err
+	})
 	if err == nil {
 		_ = GiveLike(name, filepath.Dir(name)) // where that cannot be, root has to stay with it
 	}
@@ -22,7 +40,7 @@ func (OS) Create(name string) (File, error) {
 }
 
 // Open implements Disk.
-func (OS) Open(name string) (File, error) { return open(name, 0) }
+func (o OS) Open(name string) (File, error) { return o.open(name, 0) }
 
 // Reading is OS for files that are only read: those of somebody else, or on a medium that
 // cannot be written.
@@ -34,15 +52,15 @@ func (Reading) Open(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f}, nil
+	return osFile{File: f}, nil
 }
 
-func open(name string, flags int) (File, error) {
+func (o OS) open(name string, flags int) (File, error) {
 	f, err := os.OpenFile(name, os.O_RDWR|flags, 0o640)
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f}, nil
+	return osFile{f, o}, nil
 }
 
 // List implements Disk.
@@ -70,7 +88,7 @@ func (o OS) MakeDir(dir string) error {
 			return err
 		}
 	}
-	if err := os.Mkdir(dir, 0o750); err != nil {
+	if err := o.withRoom(dir, 0, func() error { return os.Mkdir(dir, 0o750) }); err != nil {
 		if info, found := os.Stat(dir); found != nil || !info.IsDir() {
 			return err
 		}
@@ -93,7 +111,9 @@ func (o OS) SyncName(dir string) error {
 }
 
 // Rename implements Disk.
-func (OS) Rename(from, to string) error { return os.Rename(from, to) }
+func (o OS) Rename(from, to string) error {
+	return o.withRoom(to, 0, func() error { return os.Rename(from, to) })
+}
 
 // Remove implements Disk.
 func (OS) Remove(name string) error { return os.Remove(name) }
@@ -115,7 +135,18 @@ func (OS) SyncDir(dir string) error {
 	return err
 }
 
-type osFile struct{ *os.File }
+type osFile struct {
+	*os.File
+	disk OS
+}
+
+func (f osFile) WriteAt(p []byte, at int64) (n int, err error) {
+	err = f.disk.withRoom(f.Name(), int64(len(p)), func() (err error) {
+		n, err = f.File.WriteAt(p, at)
+		return err
+	})
+	return n, err
+}
 
 func (f osFile) Size() (int64, error) {
 	info, err := f.Stat()
@@ -125,7 +156,14 @@ func (f osFile) Size() (int64, error) {
 	return info.Size(), nil
 }
 
-func (f osFile) Reserve(n int64) error { return reserve(f.File, n) }
+func (f osFile) Reserve(n int64) error {
+	err := reserve(f.File, n)
+	if f.disk.MakeRoom == nil || !diskspace.Exhausted(err) {
+		return err
+	}
+	size, _ := f.Size() // without it, more room is asked for
+	return f.disk.withRoom(f.Name(), n-size, func() error { return reserve(f.File, n) })
+}
 
 func (f osFile) Sync() error { return syncData(f.File) }
 

@@ -12,7 +12,7 @@ func reserve(f *os.File, n int64) error {
 }
 
 // Extend is Reserve for a file that has room up to from already. btrfs writes back the whole range that is reserved, and
-// tmpfs looks at each of its pages.
+// tmpfs looks at each of its pages. Extend is for room that may never be needed, and does not call OS.MakeRoom.
 func (f osFile) Extend(from, to int64) error { return allocate(f.File, from, to) }
 
 func allocate(f *os.File, from, n int64) error {

@@ -27,6 +27,8 @@ type commitLog struct {
 	off atomic.Bool             // it cannot be written at present; set back by superfluous
 	// bytesMax is the size from which the commit log takes no more copies, or 0 for none.
 	bytesMax atomic.Int64
+	// barred says that the disk has no room for its segments.
+	barred atomic.Bool
 
 	// Of who commits.
 	copy, changed []byte // memory for the next records
@@ -144,9 +146,14 @@ func (j *Journal) commitLog() (*wal.Log, error) {
 // BoundCommitLog bounds the commit log, which otherwise holds a second of writes. At the bound, each log is synced by itself.
 func (j *Journal) BoundCommitLog(bytes int64) { j.commits.bytesMax.Store(max(bytes, 1)) }
 
+// BarCommitLog keeps the commit log from taking disk space while the disk has too little to spare.
+func (j *Journal) BarCommitLog(spareBytes int64) {
+	j.commits.barred.Store(spareBytes < commitSegmentBytes)
+}
+
 func (c *commitLog) hasRoom() bool {
 	l, bytesMax := c.log.Load(), c.bytesMax.Load()
-	return !c.off.Load() && (l == nil || bytesMax == 0 || l.Bytes() < bytesMax)
+	return !c.off.Load() && !c.barred.Load() && (l == nil || bytesMax == 0 || l.Bytes() < bytesMax)
 }
 
 // noCommitLog lets logs be synced by themselves for a while.
@@ -174,7 +181,9 @@ func (c *commitLog) superfluous(before uint64) error {
 	if l == nil || before == 0 {
 		return nil
 	}
-	_ = l.Prepare() // without a spare, the next segment is reserved when it is needed
+	if !c.barred.Load() {
+		_ = l.Prepare() // without a spare, the next segment is reserved when it is needed
+	}
 	return l.DropBefore(before)
 }
 

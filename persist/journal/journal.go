@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/cpu"
 
+	"hyperkv/internal/diskspace"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -277,6 +278,9 @@ func (j *Journal) Failed() error {
 	return nil
 }
 
+// LacksRoom reports whether a failure is that of a full disk, behind which the journal goes on by itself and has lost nothing.
+func LacksRoom(err error) bool { return diskspace.Exhausted(err) && !errors.Is(err, wal.ErrBroken) }
+
 // Policy is the policy in force.
 func (j *Journal) Policy() Policy { return Policy(j.policy.Load()) }
 
@@ -292,6 +296,15 @@ func (j *Journal) Bytes() (n int64) {
 		n += l.Bytes()
 	}
 	return n
+}
+
+// UnusedBytes is how much more each of the logs can record without taking disk space.
+func (j *Journal) UnusedBytes() int64 {
+	least := j.logs[0].UnusedBytes()
+	for _, l := range j.logs[1:] {
+		least = min(least, l.UnusedBytes())
+	}
+	return least
 }
 
 // halt ends the journal's goroutines.

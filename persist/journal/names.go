@@ -17,3 +17,8 @@ func IsTransient(name string) bool {
 	return wal.IsSpare(name) || wal.IsStaging(name) || name == headsName ||
 		wal.IsSegment(name) && strings.HasPrefix(name, wal.FilePrefix(commitShard))
 }
+
+// IsOptional reports whether a file only saves time, so that the journal goes on if there is no room for the file.
+func IsOptional(name string) bool {
+	return wal.IsStaging(name) || strings.HasPrefix(name, wal.FilePrefix(commitShard))
+}

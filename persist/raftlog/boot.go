@@ -55,8 +55,20 @@ func (s *Store) hasStagingFile() bool {
 	return err == nil && len(start) > 0
 }
 
+// writeBoot lets the old file make room on a full disk. If the new one still finds none, the next start assumes a loss of power.
 func (s *Store) writeBoot(how string) error {
-	return disk.Replace(s.o.Disk, s.path(bootFile), fmt.Appendf(nil, "%d %s", s.wal.Durable(), how))
+	text := fmt.Appendf(nil, "%d %s", s.wal.Durable(), how)
+	err := disk.Replace(s.o.Disk, s.path(bootFile), text)
+	if !lacksRoom(err) {
+		return err
+	}
+	if err := s.o.Disk.Remove(s.path(bootFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err = disk.Replace(s.o.Disk, s.path(bootFile), text); lacksRoom(err) {
+		return s.o.Disk.SyncDir(s.o.Dir)
+	}
+	return err
 }
 
 // forgetBoot needs no sync: after a loss of power the file would name another boot, and so it does where the

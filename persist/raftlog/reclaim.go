@@ -10,6 +10,9 @@ import (
 // preparingSyncs is from how many syncs a second on it pays to write each segment twice, which makes them quicker.
 const preparingSyncs = 20
 
+// preparingSegments is for how many segments the disk must have room, so that one is taken before it is needed.
+const preparingSegments = 8
+
 // The files may hold so many times what the groups still have, and so many segments more.
 const (
 	wasteFactor   = 2
@@ -19,7 +22,7 @@ const (
 // tidy reclaims, and prepares the next segment.
 func (s *Store) tidy() error {
 	err := s.reclaim()
-	if err == nil && s.awaitedSyncs.Swap(0) >= preparingSyncs {
+	if err == nil && s.awaitedSyncs.Swap(0) >= preparingSyncs && s.o.FreeBytes() >= preparingSegments*s.SegmentBytes() {
 		_ = s.wal.Prepare() // a full disk is an error when the room is needed
 	}
 	return err

@@ -1,14 +1,19 @@
 package raftlog
 
 import (
+	"errors"
 	"fmt"
 	"syscall"
 
 	"hyperkv/internal/diskspace"
+	"hyperkv/persist/wal"
 )
 
-// Only a snapshot shortens the log, and a log without room ends the node. So other users of the disk leave SnapshotRoom,
-// and a snapshot that does not fit fails before it has taken the log's last room.
+// Only a snapshot shortens the log. So the store claims SnapshotRoom in the account of its volume, and a snapshot that does not fit
+// fails before it has taken the log's last room.
+//
+// A change that finds no room fails, but the store goes on: the record stays in memory, and is written with the next change or sync that
+// finds room. Whoever has made that change must not rely on its group's log before a Sync has succeeded.
 
 // roomCheckBytes is how much of a snapshot is written between two looks at the free space.
 const roomCheckBytes = 1 << 20
@@ -31,5 +36,26 @@ func (s *Store) SnapshotRoom() (bytes int64) {
 // logRoom returns the free space that a snapshot which begins now leaves to the log. It is at most half of what is free, so
 // that a small snapshot can replace a large one on a nearly full disk.
 func (s *Store) logRoom() int64 {
-	return min(2*int64(s.o.SegmentBytes)+roomCheckBytes, diskspace.Free(s.o.Dir)/2)
+	return min(2*int64(s.o.SegmentBytes)+roomCheckBytes, s.o.FreeBytes()/2)
+}
+
+// lacksRoom reports whether an error is that of a full disk, behind which the store goes on.
+func lacksRoom(err error) bool { return diskspace.Exhausted(err) && !errors.Is(err, wal.ErrBroken) }
+
+// FileBytes returns what the records in the log's segments take, superfluous or not, and what the snapshots take.
+func (s *Store) FileBytes() (logBytes, snapshotBytes int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range s.logs {
+		snapshotBytes += l.snapshotBytes.Load()
+	}
+	return s.wal.Bytes(), snapshotBytes
+}
+
+// SegmentBytes is how much disk space the log takes at a time, at most.
+func (s *Store) SegmentBytes() int64 { return int64(s.o.SegmentBytes) }
+
+// WritableBytes is how much more the log can record, given so much free space.
+func (s *Store) WritableBytes(freeBytes int64) int64 {
+	return s.wal.UnusedBytes() + max(freeBytes, 0)/s.SegmentBytes()*s.SegmentBytes()
 }

@@ -1,7 +1,10 @@
 package raftlog_test
 
 import (
+	"bytes"
 	"io"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"hyperkv/internal/diskspace"
@@ -53,4 +56,24 @@ func TestSnapshotThatDoesNotFitLeavesRoomForTheLog(t *testing.T) {
 		t.Errorf("20 MiB on a disk of 16: %v", err)
 	}
 	must(t, saveMebibytes(l, 8, func() {}))
+}
+
+func TestStoreGoesOnWhenThereIsRoomAgain(t *testing.T) {
+	dir := systemtest.SmallDisk(t, "8m")
+	l, other := openIn(t, dir).Log(1), filepath.Join(dir, "other")
+	if err := os.WriteFile(other, make([]byte, 8<<20), 0o600); !diskspace.Exhausted(err) {
+		t.Fatal("the disk is not full:", err)
+	}
+	entry := bytes.Repeat([]byte("e"), 700<<10)
+	if err := l.Append(1, entry, entry); !diskspace.Exhausted(err) || !diskspace.Exhausted(l.Sync()) {
+		t.Fatal("an append to the full disk:", err)
+	}
+	must(t, os.Remove(other))
+	must(t, l.Sync())
+	must(t, l.Append(3, entry))
+	for index := range uint64(3) {
+		if got, err := l.Entry(index + 1); err != nil || !bytes.Equal(got, entry) {
+			t.Errorf("entry %d has %d bytes: %v", index+1, len(got), err)
+		}
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 
-	"hyperkv/internal/diskspace"
 	"hyperkv/persist/disk"
 )
 
@@ -53,7 +52,9 @@ func (l *Log) SaveSnapshot(write func(body io.Writer) (label []byte, err error))
 		err = d.Rename(path+unfinished, path)
 	}
 	if err == nil {
-		err = l.store.fail(d.SyncDir(l.store.o.Dir)) // nobody knows then which snapshot counts
+		if err = d.SyncDir(l.store.o.Dir); err != nil {
+			err = l.store.end(err) // nobody knows which snapshot counts
+		}
 	}
 	if err != nil {
 		l.removeUnfinished()
@@ -105,7 +106,7 @@ type syncingWriter struct {
 }
 
 func (w *syncingWriter) Write(p []byte) (int, error) {
-	if end := w.offset + int64(len(p)); end/roomCheckBytes > w.offset/roomCheckBytes && diskspace.Free(w.log.store.o.Dir)-int64(len(p)) < w.logRoom {
+	if end := w.offset + int64(len(p)); end/roomCheckBytes > w.offset/roomCheckBytes && w.log.store.o.FreeBytes()-int64(len(p)) < w.logRoom {
 		return 0, errNoRoom
 	}
 	n, err := w.file.WriteAt(p, w.offset)

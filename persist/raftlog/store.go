@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/watchdog"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
@@ -30,6 +31,10 @@ type Options struct {
 	// Staged has changes go to a staging file, which saves their system calls, where the file system is known to suit that, or with
 	// StagingForced wherever it can: see wal.Log.Stage.
 	Staged, StagingForced bool
+	// FreeBytes is how much the store can still write to its volume; default: the free space.
+	FreeBytes func() int64
+	// Reserved is that of wal.Options.
+	Reserved func(bytes int64)
 }
 
 const (
@@ -41,7 +46,7 @@ const (
 var errClosed = errors.New("the Raft log is closed")
 
 // A Store holds the logs of a node's groups, and syncs them once a second at least. After the first error
-// of the disk it takes no more changes. Safe for concurrent use.
+// of the disk it takes no more changes, unless it only lacks room: see room.go. Safe for concurrent use.
 type Store struct {
 	o       Options
 	wal     *wal.Log
@@ -62,10 +67,13 @@ type Store struct {
 	err      error
 }
 
-// Open reads a store, or begins one. All that it has is durable then.
+// Open reads a store, or begins one. All that it has is durable then, unless the disk is full: see room.go.
 func Open(o Options) (*Store, error) {
 	o.SegmentBytes = min(cmp.Or(o.SegmentBytes, 64<<20), 1<<30)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	if o.FreeBytes == nil {
+		o.FreeBytes = func() int64 { return diskspace.Free(o.Dir) }
+	}
 	s := &Store{o: o, logs: map[uint16]*Log{}, closing: make(chan struct{}), dropped: make(chan struct{}, 1)}
 	if err := s.recover(); err != nil {
 		if s.wal != nil {
@@ -93,7 +101,7 @@ func (s *Store) recover() error {
 	var found wal.Recovery
 	s.wal, found, err = wal.Open(wal.Options{
 		Disk: s.o.Disk, Dir: s.o.Dir, Identity: s.o.Identity, SegmentBytes: s.o.SegmentBytes, Begun: left.begun, Durable: left.durable,
-		Found: func(p wal.Place) { at = p }, StagingName: StagingFile,
+		Found: func(p wal.Place) { at = p }, StagingName: StagingFile, Reserved: s.o.Reserved,
 	}, false, func(r wal.Record) error {
 		if groups[r.Group] == nil {
 			groups[r.Group] = &replayed{log: s.Log(r.Group), places: map[uint64]wal.Place{}}
@@ -117,7 +125,9 @@ func (s *Store) recover() error {
 			r.log.recordHead()
 		}
 	}
-	if err := s.sync(); err != nil {
+	if err := s.sync(); lacksRoom(err) {
+		return nil // the boot file stays as it is, and tells the next start of the lapse again
+	} else if err != nil {
 		return err
 	}
 	if s.o.Staged {
@@ -142,7 +152,7 @@ func (s *Store) repeat(chore func() error, signal <-chan struct{}, onSignal func
 			case <-signal:
 				due = onSignal
 			}
-			if s.fail(due()) != nil {
+			if err := s.fail(due()); err != nil && !lacksRoom(err) {
 				return
 			}
 		}
@@ -201,7 +211,8 @@ func (s *Store) sync() error {
 	lsn := s.wal.Appended()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for s.err == nil && s.wal.Durable() < lsn {
+	var err error
+	for err == nil && s.err == nil && s.wal.Durable() < lsn {
 		if over := s.syncOver; over != nil {
 			s.mu.Unlock()
 			<-over
@@ -218,14 +229,14 @@ func (s *Store) sync() error {
 		})
 		runtime.Gosched() // on one processor no other group would get to join: BenchmarkWrites of cluster/group
 		s.syncBegan.Store(new(time.Now()))
-		_ = s.fail(s.wal.Sync())
+		err = s.fail(s.wal.Sync())
 		s.syncBegan.Store(nil)
 		patience.Stop()
 		s.mu.Lock()
 		close(s.syncOver)
 		s.syncOver = nil
 	}
-	return s.err
+	return cmp.Or(s.err, err)
 }
 
 // SyncingFor is how long the running sync has taken so far, 0 if there is none.
@@ -236,13 +247,21 @@ func (s *Store) SyncingFor() time.Duration {
 	return 0
 }
 
-// fail ends all changes if err is an error, and returns it.
+// fail ends all changes if err is an error that does not pass, and returns it.
 func (s *Store) fail(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || lacksRoom(err) {
+		return err
 	}
+	return s.end(err)
+}
+
+// end ends all changes, and returns their error. That is never one of a full disk, which callers would wait out.
+func (s *Store) end(err error) error {
 	if errors.Is(err, wal.ErrBroken) {
 		s.forgetBoot()
+	}
+	if diskspace.Exhausted(err) {
+		err = errors.New(err.Error())
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

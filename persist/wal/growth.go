@@ -1,6 +1,10 @@
 package wal
 
-import "fmt"
+import (
+	"fmt"
+
+	"hyperkv/internal/diskspace"
+)
 
 // The segments of a Compact log take little more room than their records, however many logs there are:
 //
@@ -43,22 +47,39 @@ func (l *Log) grow(end int64) error {
 	if end <= l.room.Load() {
 		return nil
 	}
-	if err := l.extend(end); err != nil {
+	err := l.extend(end)
+	if diskspace.Exhausted(err) {
+		err = l.noteRoom(end, l.file.Reserve(end)) // for which the disk may make room
+	}
+	if err != nil {
 		return fmt.Errorf("reserve a segment of the log: %w", err)
 	}
 	return nil
 }
 
-func (l *Log) extend(room int64) (err error) {
+func (l *Log) extend(room int64) error {
 	if f, can := l.file.(extender); can {
-		err = f.Extend(l.room.Load(), room)
-	} else {
-		err = l.file.Reserve(room)
+		return l.noteRoom(room, f.Extend(l.room.Load(), room))
 	}
+	return l.noteRoom(room, l.file.Reserve(room))
+}
+
+// noteRoom notes how reserving room in the segment in use has ended, and returns err.
+func (l *Log) noteRoom(room int64, err error) error {
 	if err == nil {
 		l.noteReserved(room - l.room.Swap(room))
 	}
 	return err
+}
+
+// UnusedBytes is how much more the log can record without taking disk space, apart from a spare segment.
+func (l *Log) UnusedBytes() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.cuts) > 0 {
+		return 0
+	}
+	return max(min(l.room.Load(), int64(l.length))-int64(l.position), 0)
 }
 
 func (l *Log) noteReserved(bytes int64) {

@@ -450,7 +450,7 @@ func (s *scan) open() (*Log, error) {
 		}
 		l.segments = s.segments[:s.end+1]
 		l.file, l.offset = s.files[s.end], s.offset
-		l.length = min(max(l.length, int(s.sizes[s.end])), s.o.SegmentBytes)
+		l.length = max(l.length, int(s.sizes[s.end])) // also beyond SegmentBytes: on a full disk, that may be all the room there is
 		l.room.Store(s.sizes[s.end])
 	}
 	if l.o.Compact {

@@ -151,6 +151,8 @@ func nodeState(n *topology.Node, r *topology.Report) string {
 		state = "CLOCK OFF"
 	case r.BackendFails:
 		state = "BACKEND FAILS"
+	case r.DiskIsFull():
+		state = "DISK FULL"
 	}
 	if n.Leaving {
 		state += ", leaving"

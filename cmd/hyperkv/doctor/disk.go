@@ -165,6 +165,9 @@ func checkPersistence(_ context.Context, _ *exam, s *server, f *findings) {
 	if s.info["aof_last_write_status"] == "err" {
 		f.add(Problem, "The AOF cannot be written, so writes are refused.").advise(repair + "Writes are then accepted again.")
 	}
+	if s.info.is("disk_full") {
+		f.add(Problem, "The disk is nearly full, so writes that need more space are refused.").advise("Delete keys, or add space to the disk of data_dir. Writes are then accepted again.")
+	}
 	if s.info["rdb_last_bgsave_status"] == "err" {
 		f.add(Problem, "The last snapshot has failed.").advise(repair + "Then retry with BGSAVE.")
 	}

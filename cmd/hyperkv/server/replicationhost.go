@@ -160,7 +160,7 @@ func (h replicationHost) AwaitRoom(ctx context.Context, appliedBytes int) error 
 
 // DiskFails implements replication.DiskHost.
 func (h replicationHost) DiskFails() bool {
-	return h.r.engine.RefusesWrites() || diskspace.Free(h.r.config.DataDir) == 0
+	return h.r.engine.RefusesWrites() || h.r.engine.DiskIsFull() || diskspace.Free(h.r.config.DataDir) == 0
 }
 
 // Kept implements replication.Host.

@@ -177,6 +177,7 @@ func alerts(info fields) (all []string) {
 	when(info["loading"] == "1", "Loading the dataset: "+percent(info.number("loading_loaded_perc"))+".")
 	when(info["aof_last_write_status"] == "err", "The AOF cannot be written. See the server log.")
 	when(info["rdb_last_bgsave_status"] == "err", "The last snapshot failed. See the server log.")
+	when(info["disk_full"] == "1", "The disk is nearly full: writes that need more space are refused.")
 	when(info["storage_failing"] == "1", "The storage backend is full or cannot be written: writes are refused.")
 	when(info["master_link_status"] == "down", "The replication link to the primary is down.")
 	when(info["replica_diverged"] == "1", "This replica has diverged: it could not apply some writes of its primary.")

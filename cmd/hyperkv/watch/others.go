@@ -78,6 +78,8 @@ func nodeState(n *topology.Node, r topology.Report) Cell {
 		return toned("clock skew", Bad)
 	case r.BackendFails:
 		return toned("backend fails", Bad)
+	case r.DiskIsFull():
+		return toned("disk full", Bad)
 	case r.Stopping:
 		return toned("stopping", Warn)
 	case n.Leaving:

@@ -253,9 +253,9 @@ func (b *Backend) Disown() error {
 	return datadir.ForgetBackend(b.user.Dir)
 }
 
-// Refusal is the reply to clients' writes while the backend has Failed, and empty otherwise.
+// Refusal is the reply to clients' writes while the backend has Failed, and empty otherwise. A backend without room refuses growth itself.
 func (b *Backend) Refusal() resp.Error {
-	if err := b.Failed(); err != nil {
+	if err := b.Failed(); err != nil && !errors.Is(err, backend.ErrFull) {
 		return engine.BackendFails(err)
 	}
 	return ""

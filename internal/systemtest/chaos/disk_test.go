@@ -40,7 +40,6 @@ func (n *node) fillerPath() string { return filepath.Join(n.disk, "filler") }
 
 // fillSmallDisk takes all of its room until repairDisk.
 func (n *node) fillSmallDisk() {
-	n.mayEnd = true
 	f, err := os.OpenFile(n.fillerPath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err == nil {
 		defer f.Close()
@@ -60,7 +59,7 @@ func (n *node) inject(rule string) error {
 	calls, _, _ := strings.Cut(rule, ":")
 	path := n.disk + ".strace"
 	must(n.t, os.RemoveAll(path))
-	n.mayEnd = true
+	n.mayEnd = n.mayEnd || rule != noSpace
 	n.tracer = startProcess(n.t, path, "strace", "-f", "-e", "signal=none", "-e", "trace="+calls, "-e", "inject="+rule,
 		"-p", strconv.Itoa(n.server.PID))
 	var said []byte

@@ -213,15 +213,25 @@ func TestRaft614LeaderWithFailingDisk(t *testing.T) {
 	r.outlive(leader, "input/output error")
 }
 
-func TestLeaderWithFullDisk(t *testing.T) {
+func TestLeaderWithFullDisk(t *testing.T) { outliveFullDisk(t, true) }
+
+// No reserve helps against these errors, so the node's replicas stop, and start again when the disk is repaired.
+func TestLeaderWhoseWritesFindNoRoom(t *testing.T) { outliveFullDisk(t, false) }
+
+func outliveFullDisk(t *testing.T, hasReserve bool) {
 	r, leader, _, _ := startLed(t)
-	if r.smallDisks {
+	if hasReserve && r.smallDisks {
 		leader.fillSmallDisk()
 	} else {
 		leader.mustInject(noSpace)
 	}
 	r.employ(r.newClient(), *pace, writeBallast) // the log has room in reserve
-	r.outlive(leader, "no space left on device")
+	r.await("the node to name its disk", func() bool { return strings.Contains(leader.log(), "disk is") || strings.Contains(leader.log(), "disk has room") })
+	r.awaitWrites()
+	if leader.server.ended() {
+		t.Errorf("the node has ended:\n%s", leader.log())
+	}
+	r.finish()
 }
 
 // outlive finishes a run in which a node has to end and say why, and the others to go on.

@@ -101,12 +101,11 @@ func TestAOFWritesDoNotGrowWithShards(t *testing.T) {
 
 // The disk fills in the middle of an MSET, so the next start has to begin a new generation, with no more room.
 func TestStartOnDiskThatFilledInsideMSET(t *testing.T) {
+	testkit.MayTrace(t)
 	dir := systemtest.SmallDisk(t, "6m")
 	s := systemtest.StartDurable(t, dir, "everysec", 4, "--snapshot-enabled", "no")
 	c := testkit.Connect(t, s)
-	if os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 6<<20), 0o600) == nil {
-		t.Fatal("the disk is not full")
-	}
+	end := testkit.Inject(t, s.PID, "fallocate:error=ENOSPC") // against which the reserve does not help
 	acknowledged := 0
 	for ; ; acknowledged++ {
 		command := []string{"MSET"}
@@ -118,6 +117,10 @@ func TestStartOnDiskThatFilledInsideMSET(t *testing.T) {
 		}
 	}
 	s.Kill()
+	end()
+	if os.WriteFile(filepath.Join(dir, "ballast"), make([]byte, 6<<20), 0o600) == nil {
+		t.Fatal("the disk is not full")
+	}
 	s = systemtest.StartDurable(t, dir, "everysec", 4, "--snapshot-enabled", "no")
 	testkit.Expect(t, testkit.Connect(t, s), fmt.Sprint("(integer) ", 20*acknowledged), "DBSIZE")
 }

@@ -59,10 +59,12 @@ func TestFaults(t *testing.T) {
 		policy, rule, outcome string
 		fill                  bool // the rule is about new segments
 	}{
-		{"always", "pwrite64:error=ENOSPC", ends, false},
+		{"always", "pwrite64:error=ENOSPC", resumes, false},
+		{"always", "pwrite64:error=ENOSPC", killed, false},
+		{"always", "fdatasync:error=ENOSPC", ends, false},
 		{"always", "fdatasync:error=EIO", ends, false},
 		{"always", "fsync:error=EIO", ends, true},
-		{"always", "fallocate:error=ENOSPC", ends, true},
+		{"always", "fallocate:error=ENOSPC", resumes, true},
 		{"always", "fdatasync:error=EINTR:when=1+2", serves, false},
 		{"everysec", "pwrite64:error=ENOSPC", resumes, false},
 		{"everysec", "pwrite64:error=EIO", killed, false},

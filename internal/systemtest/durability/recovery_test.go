@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
@@ -157,32 +156,11 @@ func TestFullDisk(t *testing.T) {
 	s := systemtest.StartDurable(t, dir, "everysec", 1)
 	c := testkit.Connect(t, s)
 	acked := 0
-	refused := false
-	for i := 0; i < 2000 && !refused; i++ {
-		v, err := c.Do("SET", "key"+strconv.Itoa(i), incompressible(i))
-		switch {
-		case err != nil: // the reply was not given, because it could not be kept
-			c = testkit.Connect(t, s)
-			acked = i
-			deadline := time.Now().Add(testkit.Patience)
-			for !refused {
-				v, err := c.Do("SET", "other", "x")
-				if err == nil && strings.HasPrefix(v.Text(), "MISCONF Errors writing to the AOF file") {
-					refused = true
-				} else if err != nil {
-					c = testkit.Connect(t, s)
-				}
-				if time.Now().After(deadline) {
-					t.Fatalf("not refused: %v %v\n%s", v, err, s.Log())
-				}
-			}
-		case v.Err() != nil:
-			t.Fatalf("SET %d: %v", i, v)
-		}
+	for testkit.Ask(t, c, "SET", "key"+strconv.Itoa(acked), incompressible(acked)) == "OK" && acked < 2000 {
+		acked++
 	}
-	if !refused {
-		t.Fatal("the disk never filled up")
-	}
+	systemtest.Contains(t, testkit.Ask(t, c, "SET", "other", "x"), misconf, "except for deletions")
+	testkit.Expect(t, c, fmt.Sprint("(integer) ", acked), "DBSIZE")
 	testkit.Expect(t, c, "(integer) 65536", "STRLEN", "key0")
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)

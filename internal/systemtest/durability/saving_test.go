@@ -152,27 +152,22 @@ func TestReservedRoom(t *testing.T) {
 	}
 }
 
-// With aof_fsync_policy always, a server that cannot keep its promise ends, and nothing that
-// it has acknowledged is missing.
-func TestAlwaysStops(t *testing.T) {
+// With aof_fsync_policy always too, a full disk refuses writes until it is larger, and nothing that
+// was acknowledged is missing.
+func TestAlwaysOutlivesAFullDisk(t *testing.T) {
 	dir := systemtest.SmallDisk(t, "24m")
 	s := systemtest.StartDurable(t, dir, "always", 1)
 	c := testkit.Connect(t, s)
 	acked := 0
-	for ; acked < 1000; acked++ {
-		if v, err := c.Do("SET", "key"+strconv.Itoa(acked), incompressible(acked)); err != nil || v.Text() != "OK" {
-			break
-		}
+	for testkit.Ask(t, c, "SET", "key"+strconv.Itoa(acked), incompressible(acked)) == "OK" && acked < 1000 {
+		acked++
 	}
-	if state, err := s.Wait(testkit.Patience); err != nil || state.ExitCode() != 1 {
-		t.Fatalf("after %d writes: %v %v\n%s", acked, state, err, s.Log())
-	}
-	if !strings.Contains(s.Log(), "stopping at once: aof_fsync_policy is always") {
-		t.Errorf("the log says\n%s", s.Log())
-	}
+	systemtest.Contains(t, testkit.Ask(t, c, "SET", "refused", "x"), misconf, "except for deletions")
 	if out, err := exec.Command("mount", "-o", "remount,size=64m", dir).CombinedOutput(); err != nil {
 		t.Fatalf("mount: %v %s", err, out)
 	}
+	testkit.AwaitReply(t, c, "OK", "SET", "again", "x")
+	s.Kill()
 	s = systemtest.StartDurable(t, dir, "always", 1)
 	c = testkit.Connect(t, s)
 	for i := range acked {

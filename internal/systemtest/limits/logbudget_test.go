@@ -3,7 +3,6 @@
 package limits
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -45,7 +44,7 @@ func TestAOFLeavesRoomForItsRewrite(t *testing.T) {
 		t.Run(policy, func(t *testing.T) {
 			forEachCell(t, func(t *testing.T, c *cell) {
 				if c.column == asNode {
-					t.Skip("a node has no AOF, and writers do not wait for its Raft snapshots")
+					t.Skip("writers wait only for the snapshots of a leader: see TestWritersWaitForRaftSnapshots")
 				}
 				c.startOnCrampedDisk("--aof-fsync-policy", policy, "--snapshot-keep", "5")
 				l := c.startLoad("key", churnBytes, churnedBytes)
@@ -58,6 +57,17 @@ func TestAOFLeavesRoomForItsRewrite(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestWritersWaitForRaftSnapshots(t *testing.T) {
+	cluster := testkit.NewCluster(t, 3, "--cluster-election-timeout", "2000")
+	for i := range 3 {
+		cluster.Start(t, i, "--data-dir", systemtest.SmallDisk(t, crampedDisk))
+	}
+	cluster.Settle(t)
+	l := startLoadOn(dial(t, "tcp", cluster.Nodes[0].Addr), "key", churnBytes, churnedBytes)
+	l.succeeds(t)
+	l.verify(t, cluster.Dial(t, 1))
 }
 
 func TestWritersWaitForASlowRewrite(t *testing.T) {
@@ -122,6 +132,10 @@ func TestEarlyRewriteYieldsToAnotherProgram(t *testing.T) {
 	c.healthNames(diskStalled)
 	release()
 	c.logNames("snapshot cancelled")
+	testkit.AwaitReply(t, c.conn, noSpace, "SET", "refused", "1") // no snapshot would fit
+	if err := os.Remove(filepath.Join(filepath.Dir(c.dir), "second")); err != nil {
+		t.Fatal(err)
+	}
 	if c.recovers(); strings.Contains(c.server.Log(), "no space left") {
 		t.Error("the disk has filled")
 	}
@@ -161,6 +175,7 @@ func TestEarlyRewriteTakesTheSpaceOfOlderSnapshots(t *testing.T) {
 				c.start()
 			}
 			testkit.Must(t, c.conn, "CONFIG", "SET", "auto-aof-rewrite-percentage", "100")
+			c.recovers() // without rewrites, growth was refused
 			c.randomLoad(100*mib, 44*mib)
 		})
 	}
@@ -195,7 +210,7 @@ func TestBudgetHoldsFromTheStart(t *testing.T) {
 // The rewrite cannot begin while a replica reads its snapshot, and this replica reads nothing.
 func TestWritersDoNotWaitForASlowReplica(t *testing.T) {
 	c := newCell(t, inMemory, 2)
-	c.dir = filepath.Join(systemtest.SmallDisk(t, "200m"), "data")
+	c.dir = filepath.Join(systemtest.SmallDisk(t, "224m"), "data")
 	c.start("--repl-diskless-sync-delay", "0", "--repl-timeout", "3600")
 	c.randomLoad(32*mib, 32*mib)
 	replica := testkit.NewConn(dial(t, "tcp", c.server.Addr))
@@ -211,17 +226,18 @@ func TestWritersDoNotWaitForASlowReplica(t *testing.T) {
 	}
 }
 
-// Where no rewrite can shorten the AOF, writers do not wait for one: they get the error of the full disk.
+// Where no rewrite can shorten the AOF, writers do not wait for one: growth is refused, and deletions go on.
 func TestWritersDoNotWaitForAVainRewrite(t *testing.T) {
 	fills := func(t *testing.T, c *cell, rewritesMax int64) {
 		t.Helper()
 		l := c.startLoad("key", 136*mib, churnedBytes)
-		if <-l.done; l.refusals == 0 && l.broken == nil || errors.Is(l.broken, os.ErrDeadlineExceeded) {
+		if <-l.done; l.refusals == 0 || l.broken != nil {
 			t.Fatalf("%d of %d writes were answered (%v), and none refused", l.answered.Load(), l.writes, l.broken)
 		}
 		if rewrites := c.info("aof_rewrites"); rewrites > rewritesMax {
 			t.Errorf("%d rewrites have made no room", rewrites)
 		}
+		testkit.Expect(t, c.conn, "(integer) 1", "DEL", l.key(0))
 	}
 	t.Run("rewrites are off", func(t *testing.T) {
 		c := newCell(t, inMemory, 2)

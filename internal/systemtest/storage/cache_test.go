@@ -330,26 +330,14 @@ func TestDiskCacheOnASmallDisk(t *testing.T) {
 			t.Errorf("%d keys are left", keys)
 		}
 
-		signal := func(s syscall.Signal) {
-			if err := p.Signal(s); err != nil {
-				t.Fatal(err)
-			}
-		}
-		signal(syscall.SIGSTOP) // or the other file would take the reserve too
 		if err := os.WriteFile(filepath.Join(disk, "other"), make([]byte, diskBytes), 0o600); !errors.Is(err, syscall.ENOSPC) {
 			t.Fatal("the disk is not full:", err)
 		}
-		signal(syscall.SIGCONT)
-		testkit.Eventually(t, "the reserve to be released", func() bool { return strings.Contains(p.Log(), "its reserve is released") })
-		// Each command may meet the full disk, which answers MISCONF or closes the connection, until the server has made room.
+		// Each command may meet the full disk, which answers MISCONF until the server has made room.
 		succeeds := func(args ...string) {
 			t.Helper()
 			testkit.Eventually(t, args[:1], func() bool {
-				v, err := p.Do(args...)
-				if err != nil {
-					p.Conn = testkit.Connect(t, p.Server)
-				}
-				return err == nil && v.Err() == nil
+				return !strings.Contains(testkit.Ask(t, p.Conn, args...), "MISCONF")
 			})
 		}
 		for i := range 150 { // more than the AOF's files have room for

@@ -56,20 +56,20 @@ func noise(number int) string {
 	return string(value)
 }
 
-// writeUntilFull sets keys from a number on until a checkpoint fails, and says how many there are then.
+// writeUntilFull sets keys from a number on until the backend has no room, and says how many there are then.
 func (c client) writeUntilFull(keys int) int {
 	c.t.Helper()
 	for full := false; !full; keys++ {
 		if keys > smallDiskBytes/noiseBytes {
-			c.t.Fatal("no checkpoint fails")
+			c.t.Fatal("no write is refused")
 		}
-		if strings.Contains(testkit.Ask(c.t, c, "SET", strconv.Itoa(keys), noise(keys)), "MISCONF") { // a flush has failed first
+		if strings.Contains(testkit.Ask(c.t, c, "SET", strconv.Itoa(keys), noise(keys)), "MISCONF") {
 			break
 		}
 		full = strings.Contains(c.ask("DEBUG DEMOTE"), "there is no room")
 	}
-	c.await("DEL none", "MISCONF The storage backend cannot be written")
-	c.expect("SET refused v", "there is no room")
+	c.expect("SET refused v", "no space left on device")
+	c.expect("DEL none", "(integer) 0")
 	c.expect("INFO storage", "storage_failing:1")
 	return keys
 }
@@ -102,7 +102,7 @@ func TestFullDisk(t *testing.T) {
 		}
 		checkpoints := p.fact("storage_checkpoints_total")
 		free()
-		p.await("DEL none", "(integer) 0")
+		p.await("SET 0 v NX", "(nil)")
 		if p.fact("storage_checkpoints_total") == checkpoints {
 			t.Error("writes are taken again without a checkpoint")
 		}

@@ -37,9 +37,14 @@ func takeAllRoom(t testing.TB, disk string) (free func()) {
 // overwriteUntilRefused sets one key again and again, until that is refused for lack of room.
 func (p process) overwriteUntilRefused(value string) {
 	p.t.Helper()
+	p.repeatUntilRefused("SET", value)
+}
+
+func (p process) repeatUntilRefused(command, value string) {
+	p.t.Helper()
 	c := testkit.Connect(p.t, p.Server)
 	for range 20_000 {
-		if reply, err := c.Do("SET", "filler", value); err != nil {
+		if reply, err := c.Do(command, "filler", value); err != nil {
 			c = testkit.Connect(p.t, p.Server)
 		} else if reply.Err() != nil {
 			systemtest.Contains(p.t, reply.Text(), "MISCONF", noSpace)
@@ -100,8 +105,8 @@ func TestAServerStartsOnAFullDisk(t *testing.T) {
 				}
 				takeAllRoom(t, disk)
 				p.overwriteUntilRefused(noise(0))
-				health.await(t, http.StatusServiceUnavailable, noSpace)
-				if !strings.Contains(p.ask("INFO everything"), "storage_failing:1") {
+				if !strings.Contains(p.ask("INFO persistence"), "disk_full:1") {
+					health.await(t, http.StatusServiceUnavailable, noSpace)
 					p.expect("INFO persistence", "aof_last_write_status:err")
 				}
 
@@ -188,11 +193,11 @@ func TestDataLeavesAFullDisk(t *testing.T) {
 			p.do("DEBUG DEMOTE")
 		}
 		takeAllRoom(t, disk)
-		p.overwriteUntilRefused(noise(0))
+		p.repeatUntilRefused("APPEND", noise(0))
 
 		exported := filepath.Join(t.TempDir(), "dump.rdb")
 		systemtest.Succeeds(t, "export", "--from", p.Addr, "-o", exported)
-		mustSay(t, "301 keys", "check", exported)
+		mustSay(t, fmt.Sprint(p.keys(), " keys"), "check", exported)
 		systemtest.Follow(t, fresh.Conn, p.Addr)
 		fresh.await("INFO replication", "master_link_status:up")
 		fresh.read("a", 0, 300)
@@ -253,7 +258,7 @@ func TestARewriteMakesRoom(t *testing.T) {
 		if p.Stop(); damaged {
 			systemtest.FlipBit(t, dir+"/snapshots/snapshot-000002-0000.hks", 70)
 		}
-		p = launch(t, "memory", dir, "--worker-threads", "1")
+		p = launch(t, "memory", dir, "--worker-threads", "1", "--snapshot-enabled", "false") // or the server would not wait for the command
 		takeAllRoom(t, disk)
 		p.overwriteUntilRefused(noise(0))
 		takeAllRoom(t, disk)
@@ -267,7 +272,8 @@ func TestARewriteMakesRoom(t *testing.T) {
 	}
 }
 
-// Nobody is there to send BGREWRITEAOF. The older snapshot goes only if the AOF is too long, and not for another program's files.
+// Nobody is there to send BGREWRITEAOF. A running server gives up the older snapshot for its clients' writes. One that has started
+// without room for its AOF does so only if the AOF is too long, and not for another program's files.
 func TestAnOverdueRewriteMakesRoom(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
@@ -279,20 +285,23 @@ func TestAnOverdueRewriteMakesRoom(t *testing.T) {
 			p := launch(t, "memory", dir, "--worker-threads", "1")
 			testkit.Load(t, p.Conn, 6<<20/noiseBytes, func(i int) []string { return []string{"SET", strconv.Itoa(i), noise(i)} })
 			p.do("SAVE", "FLUSHALL", "SET key kept", "SAVE")
-			takeAllRoom(t, disk)
-			p.overwriteUntilRefused(noise(0))
-			takeAllRoom(t, disk)
-			if restart { // as a server under always does, which exits on a full disk
+			if restart {
 				p.Kill()
-				p = launch(t, "memory", dir, "--worker-threads", "1", "--aof-fsync-policy", "always")
+				takeAllRoom(t, disk)
+				p = launch(t, "memory", dir, "--worker-threads", "16") // which need new logs
 				p.awaitLog("there is no room to open the AOF")
 				takeAllRoom(t, disk)
+				p.awaitLog("no snapshot or checkpoint could replace the AOF")
+				if _, err := os.Stat(dir + "/snapshots/snapshot-000001.json"); err != nil {
+					t.Fatal(err)
+				}
+				testkit.Must(t, testkit.Connect(t, p.Server), "CONFIG", "SET", "auto-aof-rewrite-min-size", "1")
+			} else {
+				takeAllRoom(t, disk)
+				for range 1000 { // more than the disk has
+					p.expect("SET filler "+strings.Repeat("v", noiseBytes), "OK")
+				}
 			}
-			p.awaitLog("no snapshot or checkpoint could replace the AOF")
-			if _, err := os.Stat(dir + "/snapshots/snapshot-000001.json"); err != nil {
-				t.Fatal(err)
-			}
-			testkit.Must(t, testkit.Connect(t, p.Server), "CONFIG", "SET", "auto-aof-rewrite-min-size", "1")
 			p.awaitWrite("SET after room")
 			p.Kill()
 			launch(t, "memory", dir, "--worker-threads", "1").expect("GET key", "kept")
@@ -315,9 +324,13 @@ func TestAReplicaOnAFullDiskIsBounded(t *testing.T) {
 		write := func(count int) {
 			testkit.Load(t, primary.Conn, count, func(i int) []string { return []string{"SET", strconv.Itoa(i % 50), noise(i % 50)} })
 		}
-		if write(50); name != "memory" {
-			p.await("INFO storage", "storage_failing:1")
+		write(50)
+		fillers := 0
+		for ; name != "memory" && !strings.Contains(p.Log(), "the storage backend cannot be written"); fillers++ { // which use up the reserve
+			testkit.Must(t, primary.Conn, "SET", fmt.Sprint("filler", fillers), noise(fillers))
+			testkit.Must(t, primary.Conn, "WAIT", "1", "100")
 		}
+		offset, logBytes := p.fact("slave_repl_offset"), p.fact("aof_current_size")
 		write(writes)
 		primary.do("SET last write")
 		if name == "memory" {
@@ -326,12 +339,13 @@ func TestAReplicaOnAFullDiskIsBounded(t *testing.T) {
 			p.awaitLog("replication pauses")
 		}
 		primary.expect("WAITAOF 0 1 1200", "2) (integer) 0")
-		if held := p.fact("aof_current_size"); held > 20<<20 || name != "memory" && p.fact("slave_repl_offset") > 20<<20 {
+		if held := p.fact("aof_current_size") - logBytes; held > 20<<20 || name != "memory" && p.fact("slave_repl_offset")-offset > 20<<20 {
 			t.Errorf("the replica holds %d bytes of AOF, at offset %d", held, p.fact("slave_repl_offset"))
 		}
 		p.expect("INFO persistence", "aof_last_write_status:err")
 
 		free()
+		testkit.Load(t, primary.Conn, fillers, func(i int) []string { return []string{"DEL", fmt.Sprint("filler", i)} })
 		primary.do("DEL last")
 		primary.await("WAITAOF 0 1 1000", "2) (integer) 1")
 		p.Kill()

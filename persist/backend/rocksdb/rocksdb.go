@@ -201,7 +201,7 @@ func (s *store) failure(act string, err error) error {
 	}
 	for _, full := range []error{unix.ENOSPC, unix.EDQUOT} {
 		if strings.Contains(strings.ToLower(err.Error()), full.Error()) && !errors.Is(err, backend.ErrFull) {
-			err = fmt.Errorf("%w: %w", backend.ErrFull, err)
+			err = fmt.Errorf("%w: %w: %w", backend.ErrFull, full, err)
 		}
 	}
 	return fmt.Errorf("%s rocksdb in %s: %w", act, s.options.Dir, err)
