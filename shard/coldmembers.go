@@ -6,12 +6,14 @@ import (
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
 	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
 )
 
 // A collection whose members expire is demoted like any other, however soon the first of them does: any number of
 // collections may be about to. Its stub keeps that first deadline. When the deadline has passed:
 //
-//  1. The keeper meets the stub, or a paged value, and has it fetched whole on another goroutine, with the next few stubs that are due.
+//  1. The keeper meets the stub, or a paged value, and has it fetched on another goroutine, with the next few stubs that are due.
+//     Of a value that can be paged, one fetch brings only the leaves of the first fetchedMembersMax members.
 //  2. That goroutine removes the members while its lease keeps the values in memory. The keeper could not be left to do so:
 //     among equal deadlines a loaded value may come behind all stubs. The next fetch waits for room, like any writer.
 //  3. A value that cannot be read comes up again later, so that it holds up no other.
@@ -21,6 +23,7 @@ import (
 const (
 	// memberRetryMillis is after how long a value that could not be read is tried again.
 	memberRetryMillis = 10_000
+	fetchedMembersMax = 16 * memberBatch
 )
 
 // fetchDueMembers is step 1. A shard has one such fetch at a time.
@@ -32,7 +35,8 @@ func (s *Shard) fetchDueMembers(number int, db *keyspace.DB, now int64) {
 	limit := s.set.limit.Load().Bytes
 	left := accounts.ExpiringLoad.Of(limit) / int64(len(s.set.Shards)) // unless the first value is larger
 	add := func(e keyspace.Entry) {
-		due, left = append(due, Need{Database: number, Key: bytes.Clone(e.Key()), Hash: e.Hash()}), left-wholeBytes(e)
+		members := &Portion{Of: e.Type(), Select: func(s *object.Selector, _ [][]byte) { s.Due(now, fetchedMembersMax) }}
+		due, left = append(due, Need{Database: number, Key: bytes.Clone(e.Key()), Hash: e.Hash(), portion: members}), left-wholeBytes(e)
 	}
 	first := db.NextMemberDue(now)
 	add(first)
@@ -50,9 +54,9 @@ func (s *Shard) loadDueMembers(due []Need) {
 	needs[s.Index] = due
 	s.set.AwaitRoom()
 	lease, _ := s.set.Fetch(needs, false)
-	for left := due; len(left) > 0; {
+	for progress := (expiryProgress{left: due}); len(progress.left) > 0; {
 		s.Do(func() {
-			left = s.expireFetched(left)
+			s.expireFetched(&progress)
 			s.settleUnit()
 			serveReady(s.set.Shards[s.Index : s.Index+1])
 		})
@@ -60,12 +64,7 @@ func (s *Shard) loadDueMembers(due []Need) {
 	s.Do(func() {
 		now := s.set.Now()
 		s.eachNeeded(due, func(_ int, e keyspace.Entry) {
-			if at := e.MemberDeadline(); at == 0 || at > now {
-				return
-			}
-			if g := pagingOf(e); g != nil {
-				g.unreadable = true
-			} else if e.IsStub() {
+			if at := e.MemberDeadline(); at != 0 && at <= now && e.IsStub() {
 				e.DB().PostponeMembers(e, now+memberRetryMillis)
 			}
 		})
@@ -76,25 +75,44 @@ func (s *Shard) loadDueMembers(due []Need) {
 	lease.End()
 }
 
-// expireFetched is one slice of step 2. It returns the collections for which there was no time.
-func (s *Shard) expireFetched(due []Need) (left []Need) {
+// An expiryProgress is how far step 2 has come.
+type expiryProgress struct {
+	left []Need
+	// pagedMembers is how many members the first of those has lost, if it is paged.
+	pagedMembers int
+}
+
+// expireFetched is one slice of step 2.
+func (s *Shard) expireFetched(p *expiryProgress) {
 	if s.role.follows.Load() || !s.set.expiresActively() {
-		return nil
+		p.left = nil
 	}
 	now, start := s.set.Now(), clock.Monotonic()
-	for len(due) > 0 {
-		n := due[0]
-		e := s.dueInMemory(n, now)
-		if !e.Exists() {
-			due = due[1:]
-			continue
-		}
-		v := Collection{Value: e.DB().Value(n.Hash, e), shard: s, database: n.Database, hash: n.Hash, key: n.Key}
-		if s.expireMembers(nil, &v, now, memberBatch); clock.Monotonic()-start > expireSliceNanos {
-			break
+	for len(p.left) > 0 && clock.Monotonic()-start <= expireSliceNanos {
+		if !s.expireBatchOf(p, now) {
+			p.left, p.pagedMembers = p.left[1:], 0
 		}
 	}
-	return due
+}
+
+// expireBatchOf removes some members of the first collection that is left, and reports whether that may have more for this fetch.
+func (s *Shard) expireBatchOf(p *expiryProgress, now int64) (more bool) {
+	n := p.left[0]
+	e := s.dueInMemory(n, now)
+	if !e.Exists() || p.pagedMembers >= fetchedMembersMax {
+		return false
+	}
+	v := Collection{Value: e.DB().Value(n.Hash, e), shard: s, database: n.Database, hash: n.Hash, key: n.Key}
+	if v.attachPaging(); v.IsPaged() {
+		defer s.disk.leaves.endCommand()
+		p.pagedMembers += memberBatch
+		if g := v.paging; CatchReadFailure(func() error { v.Select(func(s *object.Selector) { s.Due(now, memberBatch) }); return nil }) != nil {
+			g.unreadable = true
+			return false
+		}
+	}
+	s.expireMembers(nil, &v, now, memberBatch)
+	return true
 }
 
 // An expiredBatch is the collections of one fetch, whose members were removed while setDisk.lastNumber was number.
@@ -125,7 +143,7 @@ func (s *Shard) demoteExpired(due []Need) {
 func (s *Shard) dueInMemory(n Need, now int64) keyspace.Entry {
 	if db := s.database(n.Database); db != nil {
 		e := db.Find(n.Hash, n.Key)
-		if e.Exists() && !OnDisk(e) && e.MemberDeadline() != 0 && e.MemberDeadline() <= now && !s.spares(n.Key) {
+		if e.Exists() && !e.IsStub() && e.MemberDeadline() != 0 && e.MemberDeadline() <= now && !s.spares(n.Key) {
 			return e
 		}
 	}

@@ -40,7 +40,7 @@ func (d DB) findPortion(key []byte, p *Portion) (s *Shard, hash uint64, e keyspa
 			s.expireFound(d.call, d.Number, hash, e)
 			e = keyspace.Entry{}
 		} else if s.disk != nil && !d.shallow {
-			e = s.use(d.Number, hash, e, p, d.call.Now)
+			e = s.use(d.Number, hash, e, p)
 		}
 	}
 	return s, hash, e
@@ -85,7 +85,7 @@ func (d DB) Held(key []byte) keyspace.Entry {
 	}
 	e := db.Find(hash, key)
 	if e.Exists() && s.disk != nil && !d.shallow {
-		return s.ready(d.Number, hash, e, nil, 0)
+		return s.ready(d.Number, hash, e, nil)
 	}
 	return e
 }

@@ -182,8 +182,8 @@ func (d *setDisk) readValue(at Address, paged object.Type) (Segments, error) {
 }
 
 // pagedType is read.paged for a stub, and a command with a Portion.
-func (set *Set) pagedType(stub keyspace.Entry, p *Portion, now int64) object.Type {
-	if set.loadsPaged(stub, p, now) {
+func (set *Set) pagedType(stub keyspace.Entry, p *Portion) object.Type {
+	if set.loadsPaged(stub, p) {
 		return stub.Type()
 	}
 	return object.None
@@ -365,7 +365,7 @@ func (s *Shard) visit(f func()) {
 // begin is beginLease for one shard.
 func (p *leasePart) begin() {
 	d, set := p.shard.disk, p.shard.set
-	shortBytesMax, now := set.disk.Load().requestedBytesMax, set.Now()
+	shortBytesMax := set.disk.Load().requestedBytesMax
 	p.pin()
 	mine, resident := map[*read]bool{}, map[uint64]bool{}
 	join := func(e keyspace.Entry, paged object.Type) {
@@ -387,17 +387,17 @@ func (p *leasePart) begin() {
 	var pagedStubs []keyspace.Entry // these come last, since another need may be for the whole value
 	p.shard.eachNeeded(p.needs, func(need int, e keyspace.Entry) {
 		n := &p.needs[need]
-		p.mayBePaged = p.mayBePaged || len(n.args) > 0 && tagOf(e)&tagParted != 0
+		p.mayBePaged = p.mayBePaged || n.portion != nil && n.portion.Select != nil && tagOf(e)&tagParted != 0
 		switch {
 		case !e.IsStub():
 			if bytes := int64(e.ValueBytes()); bytes >= pinnedBytesMin && !resident[n.Hash] {
 				resident[n.Hash], p.residentBytes = true, p.residentBytes+bytes
 				d.setPinnedBytes(n.Hash, bytes)
 			}
-			if pagingOf(e) != nil && !set.accepts(n.portion, e, now) {
+			if pagingOf(e) != nil && !set.accepts(n.portion, e) {
 				join(e, object.None)
 			}
-		case set.loadsPaged(e, n.portion, now):
+		case set.loadsPaged(e, n.portion):
 			pagedStubs = append(pagedStubs, e)
 		default:
 			join(e, object.None)

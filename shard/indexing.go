@@ -266,7 +266,7 @@ func (s *Shard) ScanStored(database int, cursor uint64, visit func(keyspace.Entr
 func (s *Shard) OpenStored(database int, e keyspace.Entry) (Collection, error) {
 	if OnDisk(e) {
 		stub := e
-		if err := CatchReadFailure(func() error { e = s.ready(database, stub.Hash(), stub, nil, 0); return nil }); err != nil {
+		if err := CatchReadFailure(func() error { e = s.ready(database, stub.Hash(), stub, nil); return nil }); err != nil {
 			return Collection{}, resp.Error("IOERR " + readFailure{stub.Key(), err}.Error())
 		}
 	}

@@ -83,7 +83,7 @@ func (s *Shard) membersExpired(c *Call, v *Collection, gone [][]byte, left int) 
 // is not the command that changes the collection by it. Views of the collection
 // are no longer valid.
 func (d DB) ExpireMembers(v *Collection, members ...[]byte) (dropped bool) {
-	return d.asExpiry(v, func(s *Shard) bool {
+	return d.asExpiry(v, func(s *object.Selector) { s.Change(members, 1) }, func(s *Shard) bool {
 		var gone [][]byte
 		left := 1
 		for _, member := range members {
@@ -104,7 +104,7 @@ func (d DB) ExpireDueMembers(v *Collection) (dropped bool) {
 	if at := v.MemberDeadline(); at == 0 || at > d.call.Now {
 		return false
 	}
-	return d.asExpiry(v, func(s *Shard) bool {
+	return d.asExpiry(v, func(s *object.Selector) { s.Due(d.call.Now, 0) }, func(s *Shard) bool {
 		for at := v.MemberDeadline(); at != 0 && at <= d.call.Now; at = v.MemberDeadline() {
 			if s.expireMembers(d.call, v, d.call.Now, memberBatch) {
 				return true
@@ -115,10 +115,14 @@ func (d DB) ExpireDueMembers(v *Collection) (dropped bool) {
 }
 
 // asExpiry lets remove change a collection though it is not the command's doing,
-// unless expiry is held.
-func (d DB) asExpiry(v *Collection, remove func(s *Shard) bool) (dropped bool) {
+// unless expiry is held. choose names the members of a paged collection. A command that has changed
+// the collection has selected them already.
+func (d DB) asExpiry(v *Collection, choose func(*object.Selector), remove func(s *Shard) bool) (dropped bool) {
 	if v.shard.holdsExpiry(d.call) || v.shard.spares(v.key) {
 		return false
+	}
+	if v.IsPaged() && v.changes == 0 {
+		v.Select(choose)
 	}
 	call, changed := v.call, v.changes
 	v.call, v.changes = nil, 0

@@ -34,11 +34,11 @@ type valueInUse struct {
 }
 
 // use returns the entry of a key whose value a command needs, with the value ready.
-func (s *Shard) use(database int, hash uint64, e keyspace.Entry, p *Portion, now int64) keyspace.Entry {
+func (s *Shard) use(database int, hash uint64, e keyspace.Entry, p *Portion) keyspace.Entry {
 	if !e.IsStub() && tagOf(e)&tagParted == 0 {
 		return e
 	}
-	if e = s.ready(database, hash, e, p, now); tagOf(e)&tagParted == 0 {
+	if e = s.ready(database, hash, e, p); tagOf(e)&tagParted == 0 {
 		return e
 	}
 	if bytes := int64(e.ValueBytes()); isBulky(bytes, s.set.limit.Load().Bytes) {

@@ -44,7 +44,7 @@ type paging struct {
 	singleReads, selections int
 	// due says that leaves may have been stored or paged in since the last were paged out.
 	due bool
-	// unreadable says that the value could not be made whole when members were due.
+	// unreadable says that leaves could not be read when members were due.
 	unreadable bool
 }
 
@@ -86,8 +86,8 @@ func (set *Set) shouldPage(valueBytes, comingBytes int64) bool {
 }
 
 // loadsPaged reports whether a stub is to be loaded without its leaves, for a command with a Portion.
-func (set *Set) loadsPaged(stub keyspace.Entry, p *Portion, now int64) bool {
-	if tagOf(stub)&tagParted == 0 || !set.accepts(p, stub, now) {
+func (set *Set) loadsPaged(stub keyspace.Entry, p *Portion) bool {
+	if tagOf(stub)&tagParted == 0 || !set.accepts(p, stub) {
 		return false
 	}
 	if !object.IsQueue(stub.Type()) {

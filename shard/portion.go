@@ -61,14 +61,12 @@ func Drawn(t object.Type) *Portion {
 	}}
 }
 
-// accepts reports whether a command with a Portion, which may be nil, can be given a value without all its leaves. Members that
-// are due may be in any leaf.
-func (set *Set) accepts(p *Portion, e keyspace.Entry, now int64) bool {
+// accepts reports whether a command with a Portion, which may be nil, can be given a value without all its leaves.
+func (set *Set) accepts(p *Portion, e keyspace.Entry) bool {
 	if set.mayOutgrow(e) {
 		return true
 	}
-	due := e.MemberDeadline()
-	return p != nil && (p.Of == e.Type() || object.IsQueue(e.Type())) && set.mayPage(e) && (due == 0 || due > now)
+	return p != nil && (p.Of == e.Type() || object.IsQueue(e.Type())) && set.mayPage(e)
 }
 
 // OnDisk reports whether the disk has to be read for one who needs the whole value of a key.
@@ -79,11 +77,11 @@ func WholeBytes(e keyspace.Entry) int { return int(wholeBytes(e)) }
 
 // ready returns an entry with as much of its value as a command with a Portion needs in order to begin. The shard waits for
 // what has not been fetched.
-func (s *Shard) ready(database int, hash uint64, e keyspace.Entry, p *Portion, now int64) keyspace.Entry {
+func (s *Shard) ready(database int, hash uint64, e keyspace.Entry, p *Portion) keyspace.Entry {
 	if e.IsStub() {
-		e = s.loadNow(database, hash, e, s.set.pagedType(e, p, now))
+		e = s.loadNow(database, hash, e, s.set.pagedType(e, p))
 	}
-	if g := pagingOf(e); g != nil && !s.set.accepts(p, e, now) {
+	if g := pagingOf(e); g != nil && !s.set.accepts(p, e) {
 		s.completeNow(database, hash, e, g)
 	}
 	return e

@@ -12,7 +12,7 @@ type ValueSize struct {
 // ValueSizes returns the size of each needed value, by the hash of its key. Of keys with one hash, as in different
 // databases, the largest value counts. ValueSizes reads no value. The caller holds no turn.
 func (set *Set) ValueSizes(needs Needs) map[uint64]ValueSize {
-	sizes, now := map[uint64]ValueSize{}, set.Now()
+	sizes := map[uint64]ValueSize{}
 	for i, some := range needs {
 		if len(some) == 0 {
 			continue
@@ -22,7 +22,7 @@ func (set *Set) ValueSizes(needs Needs) map[uint64]ValueSize {
 			selected := map[uint64]int64{}
 			s.eachNeeded(some, func(need int, e keyspace.Entry) {
 				n := &some[need]
-				size, isPart := set.valueSize(e, n.portion, now)
+				size, isPart := set.valueSize(e, n.portion)
 				if isPart {
 					selected[n.Hash] += int64(len(n.args)) * selectedBytes
 					size.Bytes = min(size.Bytes+selected[n.Hash], wholeBytes(e))
@@ -40,15 +40,15 @@ func (set *Set) ValueSizes(needs Needs) map[uint64]ValueSize {
 const selectedBytes = 4 << 10
 
 // valueSize reports isPart if the size is without the leaves that the Portion is going to select.
-func (set *Set) valueSize(e keyspace.Entry, p *Portion, now int64) (size ValueSize, isPart bool) {
+func (set *Set) valueSize(e keyspace.Entry, p *Portion) (size ValueSize, isPart bool) {
 	if p != nil && p.Ranged {
 		p = nil
 	}
 	if e.IsStub() {
-		isPart = set.loadsPaged(e, p, now)
+		isPart = set.loadsPaged(e, p)
 		return ValueSize{bytesToLoad(e, isPart), true}, isPart
 	}
-	if pagingOf(e) != nil && set.accepts(p, e, now) {
+	if pagingOf(e) != nil && set.accepts(p, e) {
 		return ValueSize{int64(e.ValueBytes()), false}, true
 	}
 	return ValueSize{wholeBytes(e), OnDisk(e)}, false

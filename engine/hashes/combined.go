@@ -64,6 +64,7 @@ func hgetex(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	h.selectDeadline(o.fields, 1, o.at)
 	start := c.Reply.Len()
 	c.Reply.Array(len(o.fields))
 	changes := dialect.Change(c, &h, o.at)
@@ -124,6 +125,7 @@ func hsetex(c *shard.Call) error {
 		return c.Reply.Int(0)
 	}
 	h.settle()
+	h.selectDeadline(s.pairs, 2, s.At)
 	c.Reply.Int(1)
 	if s.Option.IsTime() && s.At <= c.Now {
 		h.setExpired(s.pairs)

@@ -122,6 +122,7 @@ func expire(c *shard.Call, form shard.DeadlineOption, command string) error {
 	if err != nil {
 		return err
 	}
+	h.selectDeadline(fields, 1, at)
 	changes := dialect.Change(c, &h, at)
 	if err := changes.CheckQuota(fields); err != nil {
 		return err

@@ -50,6 +50,14 @@ func (h *hash) create() {
 	}
 }
 
+// selectDeadline prepares a paged hash for fields, a step apart, that may get a deadline. It precedes the first change.
+func (h *hash) selectDeadline(fields [][]byte, step int, at int64) {
+	if h.home != nil && h.home.IsPaged() {
+		h.home.Select(func(s *object.Selector) { s.Deadline(fields, step, at) })
+		h.use(h.home)
+	}
+}
+
 // roots has the buffers in which new hashes are packed.
 var roots = sync.Pool{New: func() any { return new([]byte) }}
 

@@ -15,9 +15,15 @@ var (
 	drawn         = shard.Drawn(object.Hash)
 
 	listRead           = listed((*object.Selector).Read, 1)
-	listChanged        = listed((*object.Selector).Change, 1)
-	listedPairsChanged = listed((*object.Selector).Change, 2)
+	listChanged        = listed(changeDeadlines, 1)
+	listedPairsChanged = listed(changeDeadlines, 2)
 )
+
+// changeDeadlines is Change for fields that may get a deadline. The handler calls selectDeadline once it knows that.
+func changeDeadlines(s *object.Selector, fields [][]byte, step int) {
+	s.Change(fields, step)
+	s.LatestDeadline()
+}
 
 // listed is the Portion of a command with "FIELDS numfields field ...". Options behind the fields are taken for fields too.
 func listed(choose func(s *object.Selector, fields [][]byte, step int), step int) *shard.Portion {

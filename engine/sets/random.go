@@ -106,6 +106,9 @@ func selectRanks(c *shard.Call, v *shard.Collection, s *object.SetView, ranks ..
 		return
 	}
 	v.Select(func(leaves *object.Selector) {
+		if at := v.MemberDeadline(); at != 0 && at <= c.Now { // expiry is held, and ranks pass over the members that have expired
+			leaves.All()
+		}
 		for _, rank := range ranks {
 			leaves.Remove(rank, rank)
 		}

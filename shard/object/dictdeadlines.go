@@ -21,6 +21,7 @@ func (d *dict) noteDeadline(hash uint32, before, after int64) {
 	}
 	if before != 0 {
 		c := d.deadlines.Seek(Key{uint64(before), uint64(hash)}, nil)
+		invariant.Assert(!isAbsent(c.Leaf()), "a deadline is removed that was not selected")
 		at, found := searchDue(d.deadlines.Leaf(c.Leaf()), Key{uint64(before), uint64(hash)})
 		invariant.Assert(found, "a member's deadline is not among the deadlines")
 		d.deadlines.removeItems(&c, at, dueBytes, 1, &dueItems)
@@ -35,6 +36,7 @@ func (d *dict) addDeadline(due Key) {
 	at := 0
 	if t := &d.deadlines; t.depth > 0 {
 		c = t.Seek(due, nil)
+		invariant.Assert(!isAbsent(c.Leaf()), "a deadline is added that was not selected")
 		at, _ = searchDue(t.Leaf(c.Leaf()), due)
 	}
 	putDue(d.deadlines.makeRoom(&c, at, 0, dueBytes, due, &dueItems), due)
@@ -64,8 +66,8 @@ func (d *dict) firstDue(now int64) (it dictItem, ok bool) {
 	}
 	first := d.deadlines.First()
 	due := dueAt(d.deadlines.Leaf(first.Leaf()))
-	c := d.first()
-	for c.seek(uint32(due.Lo)); c.valid() && c.hash() == uint32(due.Lo); c.next() {
+	c := dictCursor{dict: d}
+	for c.jump(uint32(due.Lo)); c.valid() && c.hash() == uint32(due.Lo); c.next() {
 		if it := c.item(); it.deadline == int64(due.Hi) {
 			return it, true
 		}

@@ -103,7 +103,7 @@ func init() {
 		Expiry: &MemberExpiry{
 			Expire: expireSetMembers, Remove: removeSetMember, Command: []byte("SREM"), Event: "sexpired", EventClass: 's',
 		},
-		prefetch: prefetching{by: byHash}, pagedTrees: 1,
+		prefetch: prefetching{by: byHash}, pagedTrees: 2,
 	})
 	Declare(ZSet, Layout{
 		Name: "zset", Packed: []Encoding{Listpack},
@@ -118,7 +118,7 @@ func init() {
 		Expiry: &MemberExpiry{
 			Expire: expireFields, Remove: removeField, Command: []byte("HDEL"), Event: "hexpired", EventClass: 'h',
 		},
-		prefetch: prefetching{by: byHash}, pagedTrees: 1,
+		prefetch: prefetching{by: byHash}, pagedTrees: 2,
 	})
 	Declare(Stream, Layout{
 		Name:         "stream",

@@ -1,6 +1,11 @@
 package object
 
-import "hyperkv/shard/ds"
+import (
+	"math"
+	"slices"
+
+	"hyperkv/shard/ds"
+)
 
 // A Selector pages in the leaves of a hash, set or sorted set that a command is going to use. That is no change of the
 // collection, and may end at any leaf. Views of the collection are to be opened afterwards.
@@ -12,6 +17,7 @@ import "hyperkv/shard/ds"
 //     leaves on both sides, because a later search ends in one of them once the leaf begins elsewhere or has gone.
 //  2. No leaf is merged with an absent one.
 //  3. A search among equal keys passes over absent leaves (seekAmongResident).
+//  4. In a hash or set, Change also selects the member's place among the deadlines, by rule 1. A new deadline needs Deadline.
 //
 // Owned by the shard's turn.
 type Selector struct {
@@ -87,6 +93,9 @@ func (s *Selector) Len() int { return s.elements.count }
 // ZSet is a view for reading, if the collection is a sorted set.
 func (s *Selector) ZSet() *ZSetView { return &s.zset }
 
+// All says that the command needs all leaves.
+func (s *Selector) All() { s.all = true }
+
 // Random selects nothing for a command that is going to draw so many members, unless those are many.
 func (s *Selector) Random(count int64) { s.all = s.all || count > fewLeaves || count < -fewLeaves }
 
@@ -104,6 +113,10 @@ func (s *Selector) members(members [][]byte, step int, change bool) {
 				s.scored(members[i], change)
 			} else if hash := memberHash(members[i]); change {
 				s.hash(hash, true)
+				if s.dict.deadlines.depth > 0 {
+					_, at, _ := s.dict.get(members[i])
+					s.deadline(at, hash, true)
+				}
 			} else {
 				c := Cursor{tree: s.hashed}
 				s.dict.descend(hash, ElementOf(members[i]), &c)
@@ -123,6 +136,59 @@ func (s *Selector) hash(hash uint32, change bool) {
 		if !c.Next() || c.Key().Hi != uint64(hash) && !(begins && change) {
 			return
 		}
+	}
+}
+
+// Deadline selects the leaves in which members of a hash or set, a step apart, are going to have a deadline.
+func (s *Selector) Deadline(members [][]byte, step int, at int64) {
+	for i := 0; i < len(members); i += step {
+		s.deadline(at, memberHash(members[i]), false)
+	}
+}
+
+// LatestDeadline selects the leaf that Deadline needs most often, for a command whose deadline is not known yet.
+func (s *Selector) LatestDeadline() { s.deadline(MemberDeadlineMax, math.MaxUint32, false) }
+
+// deadline selects the leaf in which the deadline of a hash is, or would be. at may be 0.
+func (s *Selector) deadline(at int64, hash uint32, removes bool) {
+	t, due := &s.dict.deadlines, Key{uint64(at), uint64(hash)}
+	if at == 0 || t.depth == 0 {
+		return
+	}
+	c := t.Seek(due, nil)
+	if s.pageIn(&c); !removes || c.Key() != due {
+		return
+	}
+	if next := c; next.Next() {
+		s.pageIn(&next)
+	}
+	for c.Key() == due && c.Prev() {
+		s.pageIn(&c)
+	}
+}
+
+// Due is Change for the members of a hash or set whose time has come: for the first so many, or with 0 for all.
+func (s *Selector) Due(now int64, most int) {
+	t := &s.dict.deadlines
+	if at := s.dict.earliest(); at == 0 || at > now {
+		return
+	}
+	if most == 0 {
+		last := t.Seek(Key{Hi: uint64(now) + 1}, nil)
+		s.expect(last.Rank())
+		most = t.count
+	}
+	for c := t.First(); c.Valid() && c.Key().Hi <= uint64(now) && most > 0 && !s.all; c.Next() {
+		s.pageIn(&c)
+		s.try(func() {
+			for item := range slices.Chunk(t.Leaf(c.Leaf())[:min(c.Count(), most)*dueBytes], dueBytes) {
+				if due := dueAt(item); due.Hi <= uint64(now) {
+					s.hash(uint32(due.Lo), true)
+					s.deadline(int64(due.Hi), uint32(due.Lo), true)
+				}
+			}
+		})
+		most -= c.Count()
 	}
 }
 
@@ -184,6 +250,14 @@ func (s *Selector) Remove(from, to int) {
 	s.expect(to + 1 - from)
 	if s.Ranks(from, to); s.elements != s.hashed {
 		s.try(func() { s.zset.eachHash(from, to+1, func(hash uint32, _ uint64) { s.hash(hash, true) }) })
+		return
+	}
+	for rank := max(from, 0); rank <= min(to, s.Len()-1) && s.dict.deadlines.depth > 0 && !s.all; rank++ {
+		s.try(func() {
+			c, at := s.dict.place(rank)
+			it, _ := s.dict.unpack(s.elements.Leaf(c.Leaf())[at:])
+			s.deadline(it.deadline, it.hash, true)
+		})
 	}
 }
 

@@ -177,6 +177,64 @@ func TestSelectedLeavesAreAllThatAChangeNeeds(t *testing.T) {
 	}
 }
 
+// Members get, change and lose deadlines, many of which are equal, and expire in batches.
+func TestSelectedLeavesAreAllThatDeadlinesNeed(t *testing.T) {
+	twins := colliding(150)
+	for seed := range uint64(12) {
+		r, names, times := rand.New(rand.NewPCG(seed, 1)), slices.Clone(twins), []int64{2, 40, 1e6}[seed%3]
+		for i := range 3000 {
+			names = append(names, fmt.Sprint("field ", i))
+		}
+		slices.SortFunc(names, func(a, b string) int { return int(memberHash([]byte(a))) - int(memberHash([]byte(b))) })
+		h, model := newSelected(t, Hash)
+		both := func(choose func(*Selector), run func(Home)) {
+			h.begin(Hash, choose)
+			run(h)
+			run(model)
+		}
+		for step := range 300 {
+			if LoadTree(nil, model.root[TreeStateBytes:]).count < 1000 {
+				both((*Selector).All, func(home Home) {
+					for i, name := range names {
+						v := HashOf(home, &DefaultLimits, 0)
+						v.Set([]byte(name), []byte("value"), 1+int64(i)*7919%times)
+					}
+				})
+			}
+			if h.marks.Absent() == 0 || r.IntN(3) == 0 {
+				if h.reload(t, Hash); h.marks.Absent() < LoadTree(nil, model.root[TreeStateBytes:]).count*dueBytes/orderedLeafMax*3 {
+					t.Fatalf("only %d leaves are absent", h.marks.Absent())
+				}
+			}
+			var members [][]byte
+			first, at := r.IntN(len(names)), r.Int64N(times+1)
+			for range r.IntN(60) {
+				members = append(members, []byte(names[(first+r.IntN(70))%len(names)]))
+			}
+			switch most := 1 + r.IntN(60); r.IntN(3) {
+			case 0:
+				both(func(s *Selector) { s.Due(at, most) }, func(home Home) { ExpireMembers(home, Hash, at, most, func(Element) {}) })
+			case 1:
+				both(func(s *Selector) { s.Change(members, 1) }, func(home Home) { (&memberCommand{members: members}).run(Hash, home) })
+			default:
+				both(func(s *Selector) { s.Change(members, 1); s.Deadline(members, 1, at) }, func(home Home) {
+					for _, member := range members {
+						v := HashOf(home, &DefaultLimits, 0)
+						v.Set(member, nil, at)
+					}
+				})
+			}
+			if step%60 == 59 {
+				h.begin(Hash, (*Selector).All)
+				d := loadDict(h, true)
+				if d.check(); contentsOf(Hash, h) != contentsOf(Hash, model) {
+					t.Fatalf("seed %d, step %d: the contents differ", seed, step)
+				}
+			}
+		}
+	}
+}
+
 func (h *selectedHome) wantOverlayToLoad(t *testing.T, kind Type, model Home, isCurrent bool) {
 	segments := h.marks.Overlay(kind, h, isCurrent)
 	for number, segment := range maps.Clone(segments) {

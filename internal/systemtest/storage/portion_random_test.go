@@ -14,11 +14,12 @@ import (
 // A keyedTrial is a pagedTrial of a hash, a set and two sorted sets. All members of the sorted set y have the score 0.
 type keyedTrial struct{ pagedTrial }
 
-const trialMembers = 3000
+const trialMembers, distantMillis = 3000, 9_000_000_000_000
 
 // randomKeyedCommands have M for a member, @ for a text, # for a rank or score, % for a small count, and RANGE for two ranks or scores.
 var randomKeyedCommands = strings.Split(`HSET h M @ M @ M @;HDEL h M M M M;HGET h M;HMGET h M M;HINCRBY h M %;HSETNX h M %;HLEN h;HSCAN h CURSOR COUNT %;`+
 	`HPEXPIREAT h 9999999999999 FIELDS 2 M M;HPEXPIREAT h 1 FIELDS 2 M M;HPERSIST h FIELDS 1 M;HGETDEL h FIELDS 2 M M;HSETEX h PXAT 9999999999990 FIELDS 2 M @ M @;`+
+	`HPEXPIREAT h TIME FIELDS 4 M M M M;HSETEX h PXAT TIME FIELDS 2 M @ M @;HGETEX h PXAT TIME FIELDS 2 M M;HSETEX h KEEPTTL FIELDS 1 M @;HPEXPIRETIME h FIELDS 1 M;`+
 	`SADD s M M M;SREM s M M M M;SMISMEMBER s M M;SSCAN s CURSOR;SMOVE s other M;SMOVE other s M;SCARD s;`+
 	`ZADD z # M # M # M;ZADD z XX GT CH # M # M;ZINCRBY z % M;ZADD z INCR -% M;ZREM z M M M;ZMSCORE z M M;ZRANK z M;ZRANGE z RANGE WITHSCORES;ZCOUNT z RANGE;`+
 	`ZRANGEBYSCORE z RANGE;ZPOPMIN z %;ZPOPMAX z;ZMPOP 2 y z MAX COUNT %;ZREMRANGEBYRANK z RANGE;ZREMRANGEBYSCORE z RANGE;`+
@@ -36,6 +37,9 @@ func (r *keyedTrial) fill() {
 	for n := r.IntN(2); n < trialMembers; n += 2 {
 		m := r.name(n)
 		commands = append(commands, []string{"HSETNX", "h", m, "1"}, []string{"SADD", "s", m}, []string{"ZADD", "z", "NX", strconv.Itoa(n / 3), m}, []string{"ZADD", "y", "0", m})
+		if at := strconv.Itoa(distantMillis + n); n%3 > 0 {
+			commands = append(commands, []string{"HPEXPIREAT", "h", at, "FIELDS", "1", m}, []string{"SPEXPIREAT", "s", at, "MEMBERS", "1", m})
+		}
 	}
 	for _, s := range []inside{r.paged, r.plain} {
 		testkit.Load(r.t, s.Conn, len(commands), func(i int) []string { return commands[i] })
@@ -59,6 +63,8 @@ func (r *keyedTrial) command() (args []string) {
 			args = append(args, word[:len(word)-1]+strconv.Itoa(1+r.IntN(20)))
 		case "RANGE":
 			args = append(args, strconv.Itoa(near/3), strconv.Itoa(near/3+r.IntN(12)))
+		case "TIME":
+			args = append(args, strconv.Itoa(distantMillis+r.IntN(trialMembers)))
 		case "CURSOR":
 			args = append(args, strconv.Itoa(int(r.Uint32())))
 		default:

@@ -201,6 +201,46 @@ func TestMembersOfAPagedValueExpire(t *testing.T) {
 	testkit.Eventually(t, "the keeper to remove the field", func() bool { return s.fact("expired_subkeys") == 4 })
 }
 
+// All members have TTLs, and some are due: for the keeper, and for commands that come first. The TTLs of each key take 200 leaves.
+func TestMemberTTLsReadFewLeaves(t *testing.T) {
+	s, _, disk := startKeyed(t)
+	s.do("DEBUG SET-ACTIVE-EXPIRE 0")
+	testkit.Load(t, s.Conn, 2*keyedMembers, func(i int) []string {
+		millis := fmt.Sprint(100_000_000 + i)
+		return [][]string{{"HPEXPIRE", "h", millis, "FIELDS", "1", member(i / 2)}, {"SPEXPIRE", "s", millis, "MEMBERS", "1", member(i / 2)}}[i%2]
+	})
+	var reads atomic.Int64
+	disk.BeforeRead(func(backend.Table, backend.Key) { reads.Add(1) })
+	f := func(what string, run func()) {
+		t.Helper()
+		s.do("DEBUG DEMOTE", "HEXISTS h none", "SISMEMBER s none")
+		reads.Store(0)
+		if loaded := s.during(loads, run); reads.Load() > 100 || loaded > 0 {
+			t.Errorf("%s: %d reads, %d values loaded", what, reads.Load(), loaded)
+		}
+	}
+	for _, command := range keyedCommands(`HGET h A;HSET h A 1;HPEXPIRE h 100000500 FIELDS 1 B;HSETEX h EX 999999 FIELDS 1 C 1;HDEL h B;SREM s A;SPOP s`) {
+		f(command, func() { s.do(command) })
+	}
+	s.do("DEBUG DEMOTE")
+	reads.Store(0)
+	if s.do("HGET h none"); reads.Load() > 100 {
+		t.Errorf("the nodes take %d reads", reads.Load())
+	}
+	length := s.ask("HLEN h")
+	f("a command", func() {
+		s.do("HPEXPIRE h 1 FIELDS 1 " + member(7))
+		s.await("HEXISTS h "+member(7), "0")
+	})
+	f("the keeper", func() {
+		s.do("HPEXPIRE h 1 FIELDS 2 "+member(8)+" "+member(9), "DEBUG SET-ACTIVE-EXPIRE 1")
+		testkit.Eventually(t, "the keeper to remove the fields", func() bool { return s.fact("expired_subkeys") == 3 })
+	})
+	if s.ask("HLEN h") == length {
+		t.Error("no field has gone")
+	}
+}
+
 func TestIndexFollowsAPagedHash(t *testing.T) {
 	s, _, _ := startKeyed(t)
 	s.pageKeyed()
