@@ -11,7 +11,7 @@ import (
 const eachMember = "O(N) where N is the number of specified members"
 
 var deadlines = []engine.Command{{
-	Name: "SADDEX", Arity: -4, Run: saddex,
+	Name: "SADDEX", Arity: -4, Run: saddex, Portion: timedChanged,
 	Flags: engine.Write | engine.DenyOOM | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Adds members that may expire to a set, all if a condition allows it.",
 	Since:   "8.12.0", Complexity: "O(N) where N is the number of members being added.",
@@ -20,63 +20,63 @@ var deadlines = []engine.Command{{
 		"(MEMBERS nummembers:integer member [member ...])",
 	History: []string{"Dragonfly: The form `key [KEEPTTL] seconds member [member ...]`, which counts new members."},
 }, {
-	Name: "SEXPIRE", Arity: -6, Run: func(c *shard.Call) error { return expire(c, shard.InSeconds, "sexpire") },
+	Name: "SEXPIRE", Arity: -6, Run: func(c *shard.Call) error { return expire(c, shard.InSeconds, "sexpire") }, Portion: timedChanged,
 	Member: 5, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets members of a set expire in a number of seconds.",
 	Since:   "8.12.0", Complexity: eachMember,
 	Syntax: "key seconds condition[NX | XX | GT | LT] (MEMBERS nummembers:integer member [member ...])",
 }, {
-	Name: "SPEXPIRE", Arity: -6, Run: func(c *shard.Call) error { return expire(c, shard.InMillis, "spexpire") },
+	Name: "SPEXPIRE", Arity: -6, Run: func(c *shard.Call) error { return expire(c, shard.InMillis, "spexpire") }, Portion: timedChanged,
 	Member: 5, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets members of a set expire in a number of milliseconds.",
 	Since:   "8.12.0", Complexity: eachMember,
 	Syntax: "key milliseconds condition[NX | XX | GT | LT] (MEMBERS nummembers:integer member [member ...])",
 }, {
-	Name: "SEXPIREAT", Arity: -6, Run: func(c *shard.Call) error { return expire(c, shard.AtSeconds, "sexpireat") },
+	Name: "SEXPIREAT", Arity: -6, Run: func(c *shard.Call) error { return expire(c, shard.AtSeconds, "sexpireat") }, Portion: timedChanged,
 	Member: 5, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets members of a set expire at a Unix time in seconds.",
 	Since:   "8.12.0", Complexity: eachMember,
 	Syntax: "key unix-time-seconds condition[NX | XX | GT | LT] (MEMBERS nummembers:integer member [member ...])",
 }, {
-	Name: "SPEXPIREAT", Arity: -6, Run: func(c *shard.Call) error { return expire(c, shard.AtMillis, "spexpireat") },
+	Name: "SPEXPIREAT", Arity: -6, Run: func(c *shard.Call) error { return expire(c, shard.AtMillis, "spexpireat") }, Portion: timedChanged,
 	Member: 5, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets members of a set expire at a Unix time in milliseconds.",
 	Since:   "8.12.0", Complexity: eachMember,
 	Syntax: "key unix-time-milliseconds condition[NX | XX | GT | LT] (MEMBERS nummembers:integer member [member ...])",
 }, {
-	Name: "STTL", Arity: -5, Run: func(c *shard.Call) error { return replyDeadlines(c, shard.InSeconds) },
+	Name: "STTL", Arity: -5, Run: func(c *shard.Call) error { return replyDeadlines(c, shard.InSeconds) }, Portion: membersRead,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"), Tips: []string{"nondeterministic_output"},
 	Summary: "Answers in how many seconds members expire; -1 is never, -2 is no such member.",
 	Since:   "8.12.0", Complexity: eachMember,
 	Syntax: "key (MEMBERS nummembers:integer member [member ...])",
 }, {
-	Name: "SPTTL", Arity: -5, Run: func(c *shard.Call) error { return replyDeadlines(c, shard.InMillis) },
+	Name: "SPTTL", Arity: -5, Run: func(c *shard.Call) error { return replyDeadlines(c, shard.InMillis) }, Portion: membersRead,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"), Tips: []string{"nondeterministic_output"},
 	Summary: "Answers in how many milliseconds members expire; -1 is never, -2 is no such member.",
 	Since:   "8.12.0", Complexity: eachMember,
 	Syntax: "key (MEMBERS nummembers:integer member [member ...])",
 }, {
-	Name: "SEXPIRETIME", Arity: -5, Run: func(c *shard.Call) error { return replyDeadlines(c, shard.AtSeconds) },
+	Name: "SEXPIRETIME", Arity: -5, Run: func(c *shard.Call) error { return replyDeadlines(c, shard.AtSeconds) }, Portion: membersRead,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Answers the Unix times in seconds at which members expire; -1 is never, -2 is no such member.",
 	Since:   "8.12.0", Complexity: eachMember,
 	Syntax: "key (MEMBERS nummembers:integer member [member ...])",
 }, {
-	Name: "SPEXPIRETIME", Arity: -5, Run: func(c *shard.Call) error { return replyDeadlines(c, shard.AtMillis) },
+	Name: "SPEXPIRETIME", Arity: -5, Run: func(c *shard.Call) error { return replyDeadlines(c, shard.AtMillis) }, Portion: membersRead,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Read | engine.Fast, Keys: engine.OneKey("RO access"),
 	Summary: "Answers the Unix times in milliseconds at which members expire; -1 is never, -2 is no such member.",
 	Since:   "8.12.0", Complexity: eachMember,
 	Syntax: "key (MEMBERS nummembers:integer member [member ...])",
 }, {
-	Name: "SPERSIST", Arity: -5, Run: spersist,
+	Name: "SPERSIST", Arity: -5, Run: spersist, Portion: timedChanged,
 	Member: 4, MemberStep: 1,
 	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW update"),
 	Summary: "Lets members of a set stay for good.",
@@ -120,8 +120,22 @@ type expiringSet struct {
 // openExpiring finds the set whose members a command may let expire.
 func openExpiring(c *shard.Call) (s expiringSet, err error) {
 	s.c = c
-	s.SetView, s.home, err = openForWrite(c, c.Key(), nil)
+	s.SetView, s.home, err = openForWrite(c, c.Key(), timedChanged)
 	return s, err
+}
+
+// timedChanged is the Portion of a command that changes deadlines, and takes options for members too. The handler calls selectDeadline.
+var timedChanged = &shard.Portion{Of: object.Set, Select: func(s *object.Selector, args [][]byte) {
+	s.Change(args[3:], 1)
+	s.LatestDeadline()
+}}
+
+// selectDeadline prepares a paged set for members that may get a deadline. It precedes the first change.
+func (s *expiringSet) selectDeadline(members [][]byte, at int64) {
+	if s.home != nil && s.home.IsPaged() {
+		s.home.Select(func(leaves *object.Selector) { leaves.Deadline(members, 1, at) })
+		s.SetView = object.SetOf(s.home, s.c.Limits(), s.c.Now)
+	}
 }
 
 // Deadline is when a member expires, 0 for never; ok says whether it is there.
@@ -247,6 +261,7 @@ func saddex(c *shard.Call) error {
 		changes.Tell()
 		return c.Reply.Int(1)
 	}
+	s.selectDeadline(a.members, a.At)
 	created := a.add(&s)
 	if a.counted {
 		return c.Reply.Int(int64(created))
@@ -335,6 +350,7 @@ func expire(c *shard.Call, form shard.DeadlineOption, command string) error {
 	if err != nil {
 		return err
 	}
+	s.selectDeadline(members, at)
 	changes := dialect.Change(c, &s, at)
 	if err := changes.CheckQuota(members); err != nil {
 		return err
@@ -349,7 +365,7 @@ func expire(c *shard.Call, form shard.DeadlineOption, command string) error {
 // SEXPIRETIME key MEMBERS nummembers member [member ...]
 // SPEXPIRETIME key MEMBERS nummembers member [member ...]
 func replyDeadlines(c *shard.Call, form shard.DeadlineOption) error {
-	s, ok, err := open(c, c.Key(), nil)
+	s, ok, err := open(c, c.Key(), membersRead)
 	if err != nil {
 		return err
 	}
