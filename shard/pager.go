@@ -124,9 +124,12 @@ func (p *pager) ShortensReply() bool {
 	return p.Spent() && (!p.call.InScript && p.call.effects.units == 0 || p.readsTooMuch())
 }
 
-// refuseExcess ends a command that has read too much. Of a value that could have been loaded whole it may read all.
+// Overdrawn lets a command read all of a value that could have been loaded whole.
+func (p *pager) Overdrawn() bool { return p.Spent() && p.call.mayRefuseReads() && p.readsTooMuch() }
+
+// refuseExcess ends a command that has read too much.
 func (p *pager) refuseExcess() {
-	if p.Spent() && p.call.mayRefuseReads() && p.readsTooMuch() {
+	if p.Overdrawn() {
 		panic(refusedRead{errReadsTooMuch})
 	}
 }

@@ -185,6 +185,7 @@ func (*fetchedHome) ReadAhead([]uint32)  {}
 func (*fetchedHome) Charge(int)          {}
 func (*fetchedHome) Spent() bool         { return false }
 func (*fetchedHome) ShortensReply() bool { return false }
+func (*fetchedHome) Overdrawn() bool     { return false }
 func (h *fetchedHome) Fail(err error)    { panic(readFailure{h.paging.key, err}) }
 
 // What it costs to keep a value paged is counted in leaves of a whole load: a selection costs one, and a single read singleReadCost.

@@ -2,6 +2,7 @@ package streams
 
 import (
 	"math"
+	"slices"
 
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -260,7 +261,9 @@ func xclaim(c *shard.Call) error {
 	if err := checkQuota(c, &g, c.Args[3], 1, o.force); err != nil {
 		return err
 	}
-	s.PinIDs(ids)
+	if n := slices.IndexFunc(ids, func(id object.StreamID) bool { return !s.PinClaim(id) }); n >= 0 {
+		ids = ids[:n]
+	}
 	moved := g.LastID().Less(o.last)
 	if moved {
 		g.SetRead(o.last, g.Read())
@@ -403,8 +406,9 @@ func xautoclaim(c *shard.Call) error {
 	if err := checkQuota(c, &g, c.Args[3], 1, false); err != nil {
 		return err
 	}
+	tries := count * autoClaimTries
 	if s.Paged() {
-		pinAutoClaim(c, &s, &g, from, count, max(minIdle, 0))
+		tries = pinAutoClaim(c, &s, &g, from, count, max(minIdle, 0))
 	}
 	d := newClaims(c, &g, max(minIdle, 0))
 	w := c.Reply
@@ -412,7 +416,7 @@ func xautoclaim(c *shard.Call) error {
 	place := w.Deferred() // of the ID to go on from, which is known at the end
 	n, more := 0, true
 	var gone []object.StreamID
-	for tries := count * autoClaimTries; tries > 0 && count > 0; tries-- {
+	for ; tries > 0 && count > 0; tries-- {
 		p, found := g.NextPending(from)
 		if !found {
 			break

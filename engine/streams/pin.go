@@ -12,10 +12,20 @@ import (
 // pin pins the entries that XREADGROUP is going to deliver from its ith stream. They may be fewer than were asked for.
 func (r *reading) pin(c *shard.Call, i int, s *object.StreamView, g *object.StreamGroup) {
 	if r.pinned == nil {
-		r.pinned = map[int]object.StreamID{}
+		r.pinned, r.pinnedClaims = map[int]object.StreamID{}, map[int]int64{}
 	}
 	if r.fresh(i) {
-		claimed := r.claimable(c, g, r.count)
+		isShort := false
+		claimed := r.claimable(c, g, r.count, func(id object.StreamID) bool {
+			isShort = !s.PinClaim(id)
+			return !isShort
+		})
+		if isShort {
+			s.PinEntry(object.MaxStreamID, true) // for unread
+			r.pinned[i], r.pinnedClaims[i] = g.LastID(), int64(len(claimed))
+			c.ReadShort()
+			return
+		}
 		until, spent := s.PinBehind(g.LastID(), r.count)
 		if r.pinned[i] = until; spent && !r.reachesCount(s, g, len(claimed), until) {
 			c.ReadShort()
@@ -61,17 +71,21 @@ func (r *reading) pinnedUntil(i int) object.StreamID {
 	return object.MaxStreamID
 }
 
-// pinAutoClaim pins the entries that XAUTOCLAIM is going to look at.
-func pinAutoClaim(c *shard.Call, s *object.StreamView, g *object.StreamGroup, from object.StreamID, count, minIdle int64) {
-	d, tries := claims{minIdle: minIdle}, count*autoClaimTries
+// pinAutoClaim pins the entries that XAUTOCLAIM is going to look at, and returns how many those are. They may be fewer than it may try.
+func pinAutoClaim(c *shard.Call, s *object.StreamView, g *object.StreamGroup, from object.StreamID, count, minIdle int64) (tries int64) {
+	d, triesMax := claims{minIdle: minIdle}, count*autoClaimTries
 	d.c = c
 	g.EachPending(from, func(p *object.StreamPending) bool {
+		if !s.PinClaim(p.ID) {
+			return false
+		}
 		if !s.Has(p.ID) || d.idle(p) {
 			count--
 		}
-		tries--
-		return tries > 0 && count > 0
+		tries++
+		return tries < triesMax && count > 0
 	})
+	return tries
 }
 
 // pinTrim takes a copy of the view, which PinTrim moves to the heap: the caller's view would go there for every XADD.

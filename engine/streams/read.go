@@ -2,6 +2,7 @@ package streams
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -75,6 +76,8 @@ type reading struct {
 	many            []object.StreamID // instead of few
 	// pinned has for each paged stream, by its position, the last ID that XREADGROUP may deliver; see pin.go.
 	pinned map[int]object.StreamID
+	// pinnedClaims has how many entries it may claim, if those are fewer than it could.
+	pinnedClaims map[int]int64
 }
 
 // from is behind which ID the entries of a stream are asked for; the last ID for those
@@ -324,7 +327,8 @@ func xreadgroup(c *shard.Call) error {
 		if s.Paged() {
 			r.pin(c, i, &s, &g)
 		}
-		waits = waits && r.fresh(i) && !unread(&s, &g) && len(r.claimable(c, &g, 1)) == 0
+		_, isShort := r.pinnedClaims[i]
+		waits = waits && r.fresh(i) && !isShort && !unread(&s, &g) && len(r.claimable(c, &g, 1, nil)) == 0
 	}
 	if waits {
 		r.see(c)
@@ -360,7 +364,9 @@ func xreadgroup(c *shard.Call) error {
 		default:
 			var claimed []object.StreamPending
 			if r.claims && !reply.repeats(c, r.keys(c)[:i], key) {
-				claimed = r.claimable(c, &g, r.count)
+				if n, isShort := r.pinnedClaims[i]; !isShort || n > 0 {
+					claimed = r.claimable(c, &g, cmp.Or(n, r.count), nil)
+				}
 			}
 			if until := r.pinnedUntil(i); len(claimed) > 0 || unread(&s, &g) && g.LastID().Less(until) {
 				reply.begin(key)

@@ -41,8 +41,8 @@ func (r *reading) parseClaim(arg []byte, grouped bool) error {
 }
 
 // claimable returns up to count entries that the command may claim, in order; a count of 0 is no limit. If it finds
-// fewer, it lowers r.retryMillis to the time until the next entry becomes idle enough.
-func (r *reading) claimable(c *shard.Call, g *object.StreamGroup, count int64) (entries []object.StreamPending) {
+// fewer, it lowers r.retryMillis to the time until the next entry becomes idle enough. mayRead may be nil.
+func (r *reading) claimable(c *shard.Call, g *object.StreamGroup, count int64, mayRead func(object.StreamID) bool) (entries []object.StreamPending) {
 	if !r.claims {
 		return nil
 	}
@@ -50,7 +50,7 @@ func (r *reading) claimable(c *shard.Call, g *object.StreamGroup, count int64) (
 	if r.minIdle == 0 {
 		latest = math.MaxInt64 // also what a server with a faster clock has delivered
 	}
-	next := g.EachClaimable(latest, func(p object.StreamPending) bool {
+	next := g.EachClaimableWhile(latest, mayRead, func(p object.StreamPending) bool {
 		if p.DeliveredAt() > latest {
 			return false // as in Redis, a released entry has been idle since 1970
 		}

@@ -72,6 +72,8 @@ type Pager interface {
 	Spent() bool
 	// ShortensReply is Spent for a command that would then answer less than it was asked for.
 	ShortensReply() bool
+	// Overdrawn reports whether the command would be refused at its next LeafRead. It has to stop before that, if it can.
+	Overdrawn() bool
 	// Fail says that a segment is not the leaf that it should be.
 	Fail(error)
 }

@@ -26,6 +26,7 @@ func (h *pagedLoose) Charge(int)         {}
 func (h *pagedLoose) Spent() bool        { return false }
 
 func (h *pagedLoose) ShortensReply() bool { return false }
+func (h *pagedLoose) Overdrawn() bool     { return false }
 
 func (h *pagedLoose) Fail(err error) { panic(leafFailure{err}) }
 

@@ -32,6 +32,12 @@ func (s *StreamView) PinIDs(ids []StreamID) {
 	}
 }
 
+// PinClaim is PinIDs for one entry of a claim, which changes no entry and may take fewer than it is asked for. It reports false, and pins nothing,
+// if the claim has to stop before the entry.
+func (s *StreamView) PinClaim(id StreamID) (pinned bool) {
+	return !s.Paged() || !pagerOf(s.home).Overdrawn() && s.PinEntry(id, true)
+}
+
 // PinEntry is PinIDs for a command that only reads the entry, and can stop before it. It reports false, and pins
 // nothing, if the command has read enough and the entry is not its first.
 func (s *StreamView) PinEntry(id StreamID, first bool) (pinned bool) {
@@ -68,7 +74,8 @@ func (s *StreamView) PinBehind(id StreamID, count int64) (until StreamID, spent 
 	return MaxStreamID, false
 }
 
-// PinTrim pins what Trim needs, also if one more entry is added before. An approximate trim is shortened if it would read too much.
+// PinTrim pins what Trim needs, also if one more entry is added before. Blocks that go as a whole are not pinned. A trim
+// with KeepReferenced is shortened if it would rewrite too many others.
 func (s *StreamView) PinTrim(t *StreamTrim) {
 	referenced := t.References != KeepReferences && s.Groups() > 0
 	if !s.Paged() || !t.ByID && (int64(s.Len()) < t.MaxLen || t.Approx && !referenced) {
@@ -86,20 +93,36 @@ func (s *StreamView) PinTrim(t *StreamTrim) {
 		end = int(min(int64(end), t.Limit))
 	}
 	end = min(end, s.Len()-1)
-	c, offset := s.entries.AtRank(end)
-	if referenced { // each entry is looked at
-		for each, rank := s.entries.First(), 0; rank < end-offset; each.Next() {
-			if !t.Approx {
-				s.pin(&each, LeafRead)
-			} else if s.pin(&each, LeafNeeded); rank > 0 && pagerOf(s.home).Spent() {
-				t.unreadFrom = each.Key().streamID()
-				return
-			}
-			rank += each.Count()
-		}
+	c, _ := s.entries.AtRank(end)
+	if referenced {
+		s.scanReferences(t, c.Key().streamID())
 	}
 	if s.pin(&c, LeafNeeded); c.Next() {
 		s.pin(&c, LeafNeeded)
+	}
+}
+
+// scanReferences is PinTrim for DeleteReferences, and the blocks before an ID. A pending ID whose entry was deleted earlier stays pending,
+// so the blocks with pending IDs are scanned for those.
+func (s *StreamView) scanReferences(t *StreamTrim, before StreamID) {
+	t.scannedUntil = before
+	for c := s.entries.First(); c.Key().streamID().Less(before); c.Next() {
+		next, goes := s.goesUnread(t, &c, MaxStreamID, 0)
+		if !goes {
+			continue
+		}
+		for _, id := range s.pendingIn(c.Key().streamID(), next) {
+			b := openBlock(c.leaf(s.home, opaqueLeaves, LeafScanned), c.Key().streamID())
+			if at := b.seek(b.first, id); at < len(b.bytes) {
+				if e, _ := b.entry(at); e.ID == id {
+					continue
+				}
+			}
+			if t.dangling == nil {
+				t.dangling = &map[StreamID]bool{}
+			}
+			(*t.dangling)[id] = true
+		}
 	}
 }
 
@@ -112,15 +135,18 @@ func (s *StreamView) pinUnreferenced(t *StreamTrim) {
 	s.pin(&c, LeafNeeded)
 	for removed, ends := int64(0), false; ; {
 		if !t.ByID && (length-removed <= t.MaxLen || t.Approx && length-removed-int64(c.Count()) < t.MaxLen) ||
-			t.Limit > 0 && removed >= t.Limit || t.Approx && removed > 0 && pagerOf(s.home).Spent() || ends {
+			t.Limit > 0 && removed >= t.Limit || removed > 0 && s.mustStop(t) || ends {
 			t.unreadFrom = c.Key().streamID()
 			return
+		}
+		if _, goes := s.goesUnread(t, &c, until, length-1-removed); goes {
+			removed += int64(c.Count())
+			c.Next()
+			continue
 		}
 		var going int64
 		going, ends = s.countUnreferenced(&c, t, until)
 		switch removed += going; {
-		case going > 0 && !t.Approx:
-			s.pin(&c, LeafRead)
 		case going > 0 || ends || c.Leaf() == last.Leaf():
 			s.pin(&c, LeafNeeded)
 		case isAbsent(c.Leaf()):
@@ -133,6 +159,12 @@ func (s *StreamView) pinUnreferenced(t *StreamTrim) {
 			return
 		}
 	}
+}
+
+// mustStop reports whether a trim has pinned as much as it may.
+func (s *StreamView) mustStop(t *StreamTrim) bool {
+	p := pagerOf(s.home)
+	return t.Approx && p.Spent() || p.Overdrawn()
 }
 
 // countUnreferenced scans a block for the entries up to an ID that a trim may remove. ends reports whether the trim ends in the block.

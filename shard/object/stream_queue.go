@@ -56,6 +56,11 @@ func (g *StreamGroup) hasQueue() bool { return g.numbers.Len() > g.consumers.Len
 //
 // Only the first call for a group reads all pending entries. EachClaimable is no change of the stream.
 func (g *StreamGroup) EachClaimable(latest int64, f func(p StreamPending) bool) (next int64) {
+	return g.EachClaimableWhile(latest, nil, f)
+}
+
+// EachClaimableWhile is EachClaimable that also stops before it reads an entry for which mayRead, unless nil, returns false.
+func (g *StreamGroup) EachClaimableWhile(latest int64, mayRead func(StreamID) bool, f func(p StreamPending) bool) (next int64) {
 	if !g.hasQueue() {
 		g.buildQueue()
 	}
@@ -69,6 +74,9 @@ func (g *StreamGroup) EachClaimable(latest int64, f func(p StreamPending) bool) 
 		}
 		p, found := g.FindPending(readID(t.Leaf(c.Leaf())))
 		invariant.Assert(found, "an entry is in the claim queue and not pending")
+		if mayRead != nil && !mayRead(p.ID) {
+			break
+		}
 		if g.stream.Has(p.ID) {
 			if !f(p) {
 				break

@@ -23,6 +23,10 @@ type StreamTrim struct {
 	// pendingBlocks are the first IDs, in order, of the absent blocks that PinTrim has found all pending, and has not pinned.
 	// It is nil for none, and a pointer because programs may compare a StreamTrim.
 	pendingBlocks *[]StreamID
+	// With DeleteReferences, PinTrim has scanned the absent blocks before scannedUntil. dangling are the IDs in their ranges that are
+	// pending without an entry, or nil.
+	scannedUntil StreamID
+	dangling     *map[StreamID]bool
 }
 
 // passesUnread reports whether a block is among the pendingBlocks.
@@ -161,6 +165,14 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 			from = c.Key().streamID()
 			continue
 		}
+		if next, goes := s.goesUnread(t, &c, until, int64(s.Len())); goes && !first.Less(from) {
+			if t.Limit > 0 && int64(removed+c.Count()) > t.Limit {
+				return removed
+			}
+			removed, from = removed+c.Count(), next
+			s.dropUnread(t, &c, next)
+			continue
+		}
 		b := s.block(&c)
 		ids := space[:0]
 		for at := b.first; at < len(b.bytes); {
@@ -193,6 +205,66 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 		from, _ = ids[len(ids)-1].Next()
 	}
 	return removed
+}
+
+// goesUnread reports whether the keys of the tree show that a trim with references removes all of an absent block, from a stream of
+// a length that all groups have read up to until. next is the first ID of the block behind.
+func (s *StreamView) goesUnread(t *StreamTrim, c *Cursor, until StreamID, length int64) (next StreamID, goes bool) {
+	behind := *c
+	if !isAbsent(c.Leaf()) || !behind.Next() {
+		return next, false
+	}
+	if next = behind.Key().streamID(); t.References == DeleteReferences {
+		return next, !t.scannedUntil.Less(next)
+	}
+	goes = !until.Less(next) && (t.ByID && !t.MinID.Less(next) || !t.ByID && length-int64(c.Count()) >= t.MaxLen)
+	return next, goes && !s.hasPending(c.Key().streamID(), next)
+}
+
+// hasPending reports whether a group has a pending ID from one ID up to, and without, another.
+func (s *StreamView) hasPending(from, before StreamID) (has bool) {
+	s.EachGroup(func(g *StreamGroup) bool {
+		p, found := g.NextPending(from)
+		has = found && p.ID.Less(before)
+		return !has
+	})
+	return has
+}
+
+// pendingIn returns the IDs of hasPending, once for each group that has them.
+func (s *StreamView) pendingIn(from, before StreamID) (ids []StreamID) {
+	s.EachGroup(func(g *StreamGroup) bool {
+		g.EachPending(from, func(p *StreamPending) bool {
+			if p.ID.Less(before) {
+				ids = append(ids, p.ID)
+			}
+			return p.ID.Less(before)
+		})
+		return true
+	})
+	return ids
+}
+
+// dropUnread removes a block that goesUnread, and the references to its entries.
+func (s *StreamView) dropUnread(t *StreamTrim, c *Cursor, next StreamID) {
+	first := c.Key().streamID()
+	for _, id := range s.pendingIn(first, next) {
+		if t.dangling == nil || !(*t.dangling)[id] {
+			s.Unreference(id)
+		}
+	}
+	if o := s.changeEntries(false); o != nil {
+		last, _ := next.Prev()
+		s.Range(first, last, func(e *StreamEntry) bool {
+			o.Entry(e, Goes)
+			return true
+		})
+	}
+	rank := c.Rank()
+	gone, blocks := s.entries.Sever(rank, rank+c.Count())
+	s.addBlocks(-blocks)
+	leave(s.home, gone...)
+	s.save()
 }
 
 // readByAll is the ID up to which all groups have read.

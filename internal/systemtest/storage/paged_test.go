@@ -40,7 +40,7 @@ func TestCommandsThatNeedAllOfALongQueueAreRefused(t *testing.T) {
 	refused := map[string][]string{
 		"list": {"LRANGE q 0 -1", "LPOP q 15000", "RPOP q 99999", "LMPOP 1 q LEFT COUNT 15000", "LMOVEM q other LEFT LEFT COUNT 15000 BULK",
 			"SORT q ALPHA LIMIT 0 1", "SORT q BY nosort STORE other"},
-		"stream": {"XRANGE q - +", "XREVRANGE q + -", "XREAD STREAMS q 0", "XINFO STREAM q FULL COUNT 0", "XTRIM q MAXLEN 1 DELREF"},
+		"stream": {"XRANGE q - +", "XREVRANGE q + -", "XREAD STREAMS q 0", "XINFO STREAM q FULL COUNT 0"},
 	}
 	eachQueue(t, func(t *testing.T, q queue) {
 		_, name := pretend()
