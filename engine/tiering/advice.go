@@ -26,7 +26,7 @@ func (s *Store) advise() {
 	}
 	hasPolicy := p.String("maxmemory-policy") != "noeviction"
 	warn(&a.unlimited, p.Int("maxmemory") == 0,
-		"without max_memory, a storage backend holds every value in memory that was read or written: set max_memory")
+		"with max_memory 0, a storage backend holds every value in memory that was read or written: set a limit")
 	warn(&a.keepsKeys, hasPolicy && s.cache == nil,
 		"with a storage backend, eviction_policy only moves values to disk, and a full server refuses writes: for a cache, set storage_when_full to evict")
 	warn(&a.noPolicy, !hasPolicy && s.cache != nil,

@@ -146,7 +146,7 @@ func ownKeys() []Key {
 			Meaning: "Number of databases for SELECT."},
 		{Name: "max_memory", Section: secEngine, Redis: "maxmemory", Default: "0", syntax: size{max: math.MaxInt64},
 			field:   func(c *Config) any { return &c.MaxMemory },
-			Meaning: "Memory limit for the dataset, clients and their buffers, and the source code of scripts and functions. With an evicting policy, it covers the whole process. At the limit, eviction_policy applies. 0 is unlimited."},
+			Meaning: "Memory limit for the dataset, clients and their buffers, and the source code of scripts and functions. With an evicting policy, it covers the whole process. At the limit, eviction_policy applies. 0 is unlimited. With a storage_backend, the default is half of the machine's or container's memory."},
 		{Name: "script_memory_max", Section: secEngine, Default: "268435456", syntax: size{min: 1 << 20, max: math.MaxInt64},
 			field:   func(c *Config) any { return &c.ScriptMemoryMax },
 			Meaning: "Memory limit for one script or library: compilation, allocations at runtime, and the reply. A script that exceeds it fails. Not counted towards max_memory."},

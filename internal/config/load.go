@@ -220,6 +220,11 @@ func (l *loader) decide(c *Config) {
 		}
 		c.set(k, setting{v, o})
 	}
+	if k := Lookup("max_memory"); c.settings[k].origin.Layer == LayerDefault {
+		if v, err := l.parse(k, c.defaultOf(k)); err == nil { // otherwise the memory is unknown
+			c.set(k, setting{v, Origin{}})
+		}
+	}
 }
 
 func remedy(k *Key, preset value) string {

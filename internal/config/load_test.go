@@ -378,6 +378,19 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
+func TestBackendHasAMemoryLimitByDefault(t *testing.T) {
+	f := func(want int64, settings map[string]string) {
+		t.Helper()
+		if c := load(t, Options{Memory: func() (int64, error) { return 1000 << 20, nil }, Settings: settings}); c.MaxMemory != want {
+			t.Errorf("%v: the limit is %d", settings, c.MaxMemory)
+		}
+	}
+	f(0, nil)
+	f(500<<20, map[string]string{"storage_backend": "lmdb"})
+	f(0, map[string]string{"storage_backend": "lmdb", "max_memory": "0"})
+	f(100<<20, map[string]string{"storage_backend": "rocksdb", "maxmemory": "100mb"})
+}
+
 func TestPercentageWithoutKnownMemory(t *testing.T) {
 	o := Options{Settings: map[string]string{"max_memory": "50%"}, Memory: func() (int64, error) { return 0, errors.New("no idea") }}
 	if got := mistakes(t, o); !strings.Contains(got[0], "give a size instead") {

@@ -98,7 +98,7 @@ func (p *Params) valuesOf(data []byte) (func(*Key) string, error) {
 	return func(k *Key) string {
 		text, ok := texts[k.Name].(string)
 		if !ok {
-			text = k.Default
+			text = p.config.defaultOf(k)
 		}
 		v, err := l.parse(k, text)
 		if err != nil {

@@ -380,7 +380,7 @@ func TestLogWarnsOfSettingsThatDoLess(t *testing.T) {
 	}
 	f(keepsKeys, "--max-memory", "64mb", "--eviction-policy", "lru")
 	f(noPolicy, "--max-memory", "64mb", "--storage-when-full", "evict")
-	p := f(unlimited)
+	p := f(unlimited, "--max-memory", "0")
 	p.do("CONFIG SET maxmemory-policy allkeys-lfu")
 	testkit.Eventually(t, keepsKeys, func() bool { return strings.Contains(p.Log(), keepsKeys) })
 	if n := strings.Count(p.Log(), unlimited); n != 1 {
