@@ -394,7 +394,7 @@ func (p *leasePart) begin() {
 				resident[n.Hash], p.residentBytes = true, p.residentBytes+bytes
 				d.setPinnedBytes(n.Hash, bytes)
 			}
-			if pagingOf(e) != nil && !set.accepts(n.portion, e) {
+			if pagingOf(e) != nil && !set.suffices(n.portion, e) {
 				join(e, object.None)
 			}
 		case set.loadsPaged(e, n.portion):
@@ -553,7 +553,9 @@ func (s *Shard) load(database int, hash uint64, stub keyspace.Entry, value Segme
 			p.storedBytes = max(p.storedBytes, storedBytes)
 		}
 		if diskOf(db).setParts(at.Number, p); p.marks != nil {
-			s.notePageable(e, at.Number, p)
+			if s.notePageable(e, at.Number, p); p.paging != nil {
+				p.paging.small = object.IsQueue(e.Type()) && storedBytes&pagedFlag == 0 && !isWorthPaging(storedBytes, s.set.limit.Load().Bytes)
+			}
 		}
 	}
 	if !e.IsString() {

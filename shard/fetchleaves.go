@@ -40,7 +40,7 @@ func (s *Shard) lacks(n *Need, e keyspace.Entry) bool {
 // selectFetched is step 1 for one need. all says that the need is for the whole value.
 func (s *Shard) selectFetched(n *Need, e keyspace.Entry, g *paging, segments map[uint32][]byte) (unread []uint32, all bool) {
 	switch {
-	case !s.set.accepts(n.portion, e):
+	case !s.set.suffices(n.portion, e):
 		return nil, true
 	case object.IsQueue(e.Type()):
 		return nil, false

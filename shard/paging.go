@@ -18,7 +18,8 @@ import (
 //     commands use, until it is demoted like any other value.
 //  2. A queue, which is a list or stream, keeps only its ends. If it isWorthPaging, its stored leaves are paged out after each
 //     checkpoint: if it exceeds half of the limit, if memory is nearly full, or if it has absent leaves already. Otherwise
-//     it is like any other value, and its stub is loaded whole.
+//     it is like any other value, and its stub is loaded whole. But when memory is nearly full, a push or pop loads only the ends of a
+//     small list. Any other command then has the rest prefetched.
 //  3. A snapshot copies what the backend lacks of a paged value, and reads the rest from its View.
 //
 // A paged value keeps its number for as long as it has absent leaves. So whatever gives the value another key has to page
@@ -44,11 +45,13 @@ type paging struct {
 	singleReads, selections int
 	// due says that leaves may have been stored or paged in since the last were paged out.
 	due bool
+	// small says that the value is a queue that has not been worth paging. It can be made whole.
+	small bool
 	// unreadable says that leaves could not be read when members were due.
 	unreadable bool
 }
 
-// pagedFlag is set in the size that the stub and the directory have of a value with absent leaves. That size may be an
+// pagedFlag is set in the size that the stub and the directory have of a value with absent leaves, unless it is small. That size may be an
 // estimate, so it cannot tell whether the value may be loaded whole. The exact size of a value with trees is even.
 const pagedFlag = 1
 
@@ -68,7 +71,13 @@ func (set *Set) mayPage(e keyspace.Entry) bool {
 
 // mayOutgrow reports whether a value may be larger than memory, and so is never made whole unless a command insists.
 func (set *Set) mayOutgrow(e keyspace.Entry) bool {
-	return object.IsQueue(e.Type()) && !mustStay(e) && set.Pages()
+	return object.IsQueue(e.Type()) && !mustStay(e) && set.Pages() && !set.isSmallPaged(e)
+}
+
+// isSmallPaged reports whether a value is a list that has absent leaves only because it was loaded for its ends.
+func (set *Set) isSmallPaged(e keyspace.Entry) bool {
+	g := pagingOf(e)
+	return g != nil && g.small && !isWorthPaging(wholeBytes(e), set.limit.Load().Bytes)
 }
 
 // pageableBytes is the size beyond which a queue is worth paging under any limit. Otherwise each push to one of many queues that
@@ -82,8 +91,16 @@ func isWorthPaging(valueBytes, limit int64) bool {
 // shouldPage reports whether a value of so many bytes should be paged, of which memory has yet to take some.
 func (set *Set) shouldPage(valueBytes, comingBytes int64) bool {
 	limit := set.limit.Load().Bytes
-	return isWorthPaging(valueBytes, limit) && (valueBytes > accounts.CommandValues.Of(limit) || set.Used()+comingBytes > limit-accounts.Admission.Of(limit))
+	return isWorthPaging(valueBytes, limit) && (valueBytes > accounts.CommandValues.Of(limit) || set.isNearlyFull(comingBytes))
 }
+
+func (set *Set) isNearlyFull(comingBytes int64) bool {
+	limit := set.limit.Load().Bytes
+	return limit > 0 && set.Used()+comingBytes > limit-accounts.Admission.Of(limit)
+}
+
+// smallPagedBytesMin is the size from which the ends of a list are at most half of it.
+const smallPagedBytesMin = 2 * wholeBytesMax
 
 // loadsPaged reports whether a stub is to be loaded without its leaves, for a command with a Portion.
 func (set *Set) loadsPaged(stub keyspace.Entry, p *Portion) bool {
@@ -94,7 +111,7 @@ func (set *Set) loadsPaged(stub keyspace.Entry, p *Portion) bool {
 		return set.limit.Load().Bytes > 0 // without a limit a value is loaded only once
 	}
 	size := int64(stub.ValueBytes())
-	return size&pagedFlag != 0 || set.shouldPage(size, size)
+	return size&pagedFlag != 0 || set.shouldPage(size, size) || p != nil && p.Ends && size > smallPagedBytesMin && set.isNearlyFull(size)
 }
 
 // bytesToLoad is about how much more memory a value that is OnDisk is going to take, whole or without its leaves.
@@ -130,10 +147,14 @@ func (g *paging) leafBytes() int64 {
 
 // wholeBytes is keyspace.Entry.ValueBytes with the leaves that are absent.
 func wholeBytes(e keyspace.Entry) int64 {
-	if g := pagingOf(e); g != nil {
+	switch g := pagingOf(e); {
+	case g == nil:
+		return int64(e.ValueBytes())
+	case g.small:
+		return (int64(e.ValueBytes()) + g.marks.AbsentBytes()) &^ pagedFlag
+	default:
 		return (int64(e.ValueBytes()) + g.marks.AbsentBytes()) | pagedFlag
 	}
-	return int64(e.ValueBytes())
 }
 
 const errOversizePaged resp.Error = "OOM the part of the list or stream that has to stay in memory would grow beyond half of max_memory"
@@ -171,6 +192,7 @@ func (s *Shard) notePageable(e keyspace.Entry, number uint64, p *parts) {
 		p.marks.SetAbsentBytes(p.storedBytes - int64(e.ValueBytes()))
 		diskOf(e.DB()).setParts(number, p)
 	}
+	p.paging.small = p.paging.small && !isWorthPaging(p.storedBytes, s.set.limit.Load().Bytes)
 	if p.paging.due = s.set.pagesOut(e); p.marks.Absent() > 0 {
 		s.disk.counts.hasPaged.Store(true)
 	}
@@ -225,6 +247,7 @@ func (s *Shard) pageOutSlice(g *paging, rank int) (next int) {
 			past = s.cut.past(db, g.key)
 		}
 	}
+	g.small = false
 	g.cache.endCommand() // of a loader, so that nothing is pinned
 	v, before := db.Value(0, e), db.Bytes()
 	s.disk.counts.hasPaged.Store(true)

@@ -20,10 +20,15 @@ type Portion struct {
 	Ranged bool
 	// All, if set, reports whether a command goes through a whole queue. That is then prefetched, unless it may outgrow memory.
 	All func(args [][]byte) bool
+	// Ends says that a command uses only the ends of a list. It is worth paging even a small list for that.
+	Ends bool
 }
 
 // OfQueues is the Portion of commands that work on paged lists and streams, and need any other value whole.
 var OfQueues = &Portion{}
+
+// OfEnds is OfQueues for the row of a command that pushes or pops.
+var OfEnds = &Portion{Ends: true}
 
 // Length is the Portion of a command that needs no leaf.
 func Length(t object.Type) *Portion {
@@ -67,6 +72,11 @@ func (set *Set) accepts(p *Portion, e keyspace.Entry) bool {
 		return true
 	}
 	return p != nil && (p.Of == e.Type() || object.IsQueue(e.Type())) && set.mayPage(e)
+}
+
+// suffices is accepts for a prefetch. That also completes a small list, unless the command keeps to its ends.
+func (set *Set) suffices(p *Portion, e keyspace.Entry) bool {
+	return set.accepts(p, e) && (!set.isSmallPaged(e) || p.Ends)
 }
 
 // OnDisk reports whether the disk has to be read for one who needs the whole value of a key.

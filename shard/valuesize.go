@@ -48,7 +48,7 @@ func (set *Set) valueSize(e keyspace.Entry, p *Portion) (size ValueSize, isPart 
 		isPart = set.loadsPaged(e, p)
 		return ValueSize{bytesToLoad(e, isPart), true}, isPart
 	}
-	if pagingOf(e) != nil && set.accepts(p, e) {
+	if pagingOf(e) != nil && set.suffices(p, e) {
 		return ValueSize{int64(e.ValueBytes()), false}, true
 	}
 	return ValueSize{wholeBytes(e), OnDisk(e)}, false
