@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"math"
 
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
@@ -154,7 +155,7 @@ func (s *Shard) dueInMemory(n Need, now int64) keyspace.Entry {
 func (s *Shard) showIfReadable(bench *Bench, e keyspace.Entry, visit func(*Collection)) {
 	d := s.set.disk.Load()
 	s.disk.counts.readUnderTurn.Add(1)
-	stub := s.set.stubOf(e, d.written.Load())
+	stub := s.set.stubOf(e, d.written.Load(), math.MaxInt64)
 	if value, err := d.ReadValue(stub.Address); err == nil {
 		_ = bench.Show(&stub, value, func(_ keyspace.Entry, v *Collection) { visit(v) })
 	}

@@ -195,7 +195,7 @@ func (s *Shard) take(number int, e keyspace.Entry) {
 		return
 	}
 	if OnDisk(e) {
-		s.cut.taker.TakeStub(number, s.set.stubOf(e, s.cut.written))
+		s.cut.taker.TakeStub(number, s.set.stubOf(e, s.cut.written, s.set.snapshotBytesMax()))
 		return
 	}
 	if e.IsString() {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"maps"
+	"math"
 
 	"hyperkv/internal/accounts"
 	"hyperkv/resp"
@@ -314,18 +315,19 @@ func (s *Shard) undoPagings() {
 }
 
 // stubOf is StubOf for a value that is OnDisk, and for one who is going to read all of it from a backend or view that has the
-// checkpoints up to a number. That is step 3.
-func (set *Set) stubOf(e keyspace.Entry, written uint64) Stub {
+// checkpoints up to a number. That is step 3. A value of any type is Paged if it has more than bytesMax.
+func (set *Set) stubOf(e keyspace.Entry, written uint64, bytesMax int64) Stub {
 	stub, g := StubOf(e), pagingOf(e)
+	isLarge := stub.Parted && wholeBytes(e) > bytesMax && set.disk.Load().segments != nil
 	isPagedQueue := set.mayOutgrow(e) || object.IsQueue(e.Type()) && set.mayPage(e)
 	if g == nil {
-		stub.Paged = stub.Parted && isPagedQueue && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))
+		stub.Paged = isLarge || stub.Parted && isPagedQueue && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))
 		return stub
 	}
 	v := e.DB().Value(0, e)
 	var rest map[uint32][]byte
 	// Resident copies all leaves that are in memory. So a queue that fits into memory is read whole unless most of it is absent.
-	if stub.Paged = set.mayOutgrow(e) || isPagedQueue && g.marks.AbsentBytes() > int64(e.ValueBytes()); stub.Paged {
+	if stub.Paged = isLarge || set.mayOutgrow(e) || isPagedQueue && g.marks.AbsentBytes() > int64(e.ValueBytes()); stub.Paged {
 		rest = g.marks.Resident(v.Type(), &v)
 	} else {
 		rest = g.marks.Overlay(v.Type(), &v, diskOf(e.DB()).parts[g.number].takenBy <= written)
@@ -334,6 +336,15 @@ func (set *Set) stubOf(e keyspace.Entry, written uint64) Stub {
 	delete(rest, 0)
 	stub.Bytes, stub.resident = int(wholeBytes(e)), &Segments{Head: head, Rest: rest}
 	return stub
+}
+
+// snapshotBytesMax is the largest value that a snapshot reads whole. Each shard may hold one, in three forms.
+func (set *Set) snapshotBytesMax() int64 {
+	const bytesMin = 1 << 20
+	if limit := set.limit.Load().Bytes; limit > 0 {
+		return max(accounts.BulkyValue.Of(limit)/int64(len(set.Shards)), bytesMin)
+	}
+	return math.MaxInt64
 }
 
 // over returns the segments of an object.Marks.Overlay together with those that it takes from the stored value.
@@ -364,7 +375,7 @@ func readPaged(from SegmentReader, number uint64, t object.Type) (value Segments
 	return value, err
 }
 
-// ShowPaged is Show for a stub that is Paged. The leaves are read while visit runs, which ends at one that cannot be.
+// ShowPaged is Show for a collection that is Paged. The leaves are read while visit runs, which ends at one that cannot be.
 func (b *Bench) ShowPaged(stub *Stub, from SegmentReader, visit func(e keyspace.Entry, v *Collection)) (err error) {
 	var value Segments
 	if stub.resident != nil {

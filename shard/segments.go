@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"maps"
@@ -197,7 +198,7 @@ type Stub struct {
 	Deadline int64
 	Access   uint32
 	Bytes    int
-	// Paged says that the value is to be shown by Bench.ShowPaged, because it is a large part of memory or more.
+	// Paged says that the value is to be read by Bench.ShowPaged or ReadString, because it is a large part of memory or more.
 	Paged bool
 	// resident is nil, or what the backend lacks of a value that is not a stub, but has absent leaves.
 	resident *Segments
@@ -206,6 +207,26 @@ type Stub struct {
 // StubOf is that of an entry which IsStub. Its Name is borrowed.
 func StubOf(e keyspace.Entry) Stub {
 	return Stub{Address: tagOf(e).address(), Name: e.Key(), Type: e.Type(), Deadline: e.Deadline(), Access: e.Access(), Bytes: e.ValueBytes()}
+}
+
+// ReadString reads a string that is Paged. It shows begin the length, and then visit each piece, which is borrowed, until visit returns false.
+func (s *Stub) ReadString(from SegmentReader, begin func(length int), visit func(piece []byte) bool) error {
+	piece, err := from.ReadSegment(s.Number, 0, nil)
+	if err == nil {
+		_, _, piece, err = parseHead(object.String, piece)
+	}
+	length, _ := binary.Uvarint(piece)
+	if err != nil || length > keyspace.StringBytesMax {
+		return cmp.Or(err, errMalformed)
+	}
+	begin(int(length))
+	for i, more := 0, true; more && i < piecesOf(int(length)); i++ {
+		if piece, err = from.ReadSegment(s.Number, uint32(i+1), piece[:0]); err != nil || len(piece) != min(pieceBytes, int(length)-i*pieceBytes) {
+			return cmp.Or(err, errMalformed)
+		}
+		more = visit(piece)
+	}
+	return nil
 }
 
 // A Bench is where values are looked at that stay on disk. It belongs to one goroutine, which closes it.
@@ -234,7 +255,11 @@ func (b *Bench) show(stub *Stub, value Segments, from SegmentReader, visit func(
 		g := &paging{key: stub.Name, number: stub.Number, marks: p.marks, from: from, cache: new(leafCache)}
 		p.marks.SetAbsentBytes(int64(stub.Bytes - e.ValueBytes()))
 		err = CatchReadFailure(func() error {
-			visit(e, &Collection{Value: b.db.Value(hash, e), hash: hash, key: stub.Name, paging: g})
+			v := &Collection{Value: b.db.Value(hash, e), hash: hash, key: stub.Name, paging: g}
+			if !object.IsQueue(stub.Type) {
+				v.Hold().Paged()
+			}
+			visit(e, v)
 			return nil
 		})
 	default:

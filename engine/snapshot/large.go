@@ -90,7 +90,7 @@ func (t *taker) begin(l *large, bytes int, database int, e keyspace.Entry) {
 	}
 	l.database, l.name, l.deadline, l.kind = database, slices.Clone(e.Key()), e.Deadline(), e.Type()
 	l.size, l.partBytes = bytes, min(partBytes, blocksPerPart*int(t.blockBytes))
-	l.idle, l.frequency = t.usage(e)
+	l.idle, l.frequency = t.usage(e.Access())
 	t.large = append(t.large, l)
 }
 

@@ -9,11 +9,13 @@ import (
 	"io"
 
 	"hyperkv/engine/values"
+	"hyperkv/internal/rdb"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
+	"hyperkv/shard/object"
 )
 
-// A paged list or stream is a large part of memory, on a single server even larger, and takes long to write. The cut takes it as a stub, which is written
+// A large value on disk is a large part of memory, on a single server even larger, and takes long to write. The cut takes it as a stub, which is written
 // when all shards have ended their cuts. So nothing else waits for the sink meanwhile, and no shard keeps old values.
 
 // A PartSink takes the block of a paged or spilled value in parts. Any other Sink but a StreamingSink gets the block whole.
@@ -68,9 +70,15 @@ func (t *taker) writePaged(ctx context.Context, bench *shard.Bench, from shard.S
 		t.o.Unreadable(err)
 		return nil
 	}
+	if err == errAllExpired {
+		return nil
+	}
 	t.total++
 	return err
 }
+
+// errAllExpired says that nothing was written. Only a snapshot that is not Native has it, and its sinks count no keys.
+var errAllExpired = errors.New("all members have expired")
 
 var errLengthChanged = errors.New("a value has another length at its second reading")
 
@@ -100,24 +108,40 @@ func (t *taker) encodePaged(ctx context.Context, bench *shard.Bench, from shard.
 			err = ctx.Err()
 		}
 	}
-	unreadable := bench.ShowPaged(&s.Stub, from, func(e keyspace.Entry, v *shard.Collection) {
-		defer recoverAbandoned()
-		w.SelectDB(s.database)
-		w.Key(e.Key(), e.Deadline())
-		w.Usage(t.usage(e))
-		steps := 0
-		values.WriteCollection(w, v, e.Type(), t.limits, t.now, t.o.Native, func() {
-			if steps++; w.Len() >= partBytes {
-				flush()
-			} else if steps%largeDefault == 0 { // a list is counted before any of it is written
-				err = ctx.Err()
-			}
-			if err != nil {
-				panic(abandoned{})
+	w.SelectDB(s.database)
+	w.Key(s.Name, s.Deadline)
+	w.Usage(t.usage(s.Access))
+	steps := 0
+	step := func() bool {
+		if steps++; w.Len() >= partBytes {
+			flush()
+		} else if steps%largeDefault == 0 { // a list is counted before any of it is written
+			err = ctx.Err()
+		}
+		return err == nil
+	}
+	var unreadable error
+	if s.Type == object.String {
+		w.Type(rdb.TypeString)
+		unreadable = s.ReadString(from, func(length int) { w.Length(uint64(length)) }, func(piece []byte) bool {
+			w.Piece(piece)
+			return step()
+		})
+	} else {
+		unreadable = bench.ShowPaged(&s.Stub, from, func(_ keyspace.Entry, v *shard.Collection) {
+			defer recoverAbandoned()
+			if !values.WriteCollection(w, v, s.Type, t.limits, t.now, t.o.Native, func() {
+				if !step() {
+					panic(abandoned{})
+				}
+			}) {
+				err = errAllExpired
 			}
 		})
+	}
+	if unreadable == nil && err == nil {
 		flush()
-	})
+	}
 	if unreadable != nil {
 		return fmt.Errorf("%w of %.64q: %w", ErrUnreadable, s.Name, unreadable)
 	}

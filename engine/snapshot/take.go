@@ -291,7 +291,7 @@ func (t *taker) Take(database int, e keyspace.Entry, v *shard.Collection) {
 		t.w.SelectDB(database)
 	}
 	t.w.Key(e.Key(), e.Deadline())
-	t.w.Usage(t.usage(e))
+	t.w.Usage(t.usage(e.Access()))
 	if v != nil && !t.o.Compress { // a buffer that grew by appending would leave four times the value as garbage
 		t.w.Expect(min(e.ValueBytes(), largeBytes))
 	}
@@ -307,8 +307,8 @@ func (t *taker) Take(database int, e keyspace.Entry, v *shard.Collection) {
 }
 
 // usage is what eviction knows of a key, as far as its policy needs it.
-func (t *taker) usage(e keyspace.Entry) (idle int64, frequency int) {
-	u := t.shard.Set().Rules().Usage(e.Access(), t.began)
+func (t *taker) usage(access uint32) (idle int64, frequency int) {
+	u := t.shard.Set().Rules().Usage(access, t.began)
 	return u.Idle, u.Frequency
 }
 

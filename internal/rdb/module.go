@@ -407,9 +407,12 @@ func (m ModuleWriter) BeginText(length int) {
 }
 
 // Piece writes the next bytes of a text.
-func (m ModuleWriter) Piece(p []byte) {
-	m.w.buf = longcopy.Append(m.w.buf, p)
-	m.w.more()
+func (m ModuleWriter) Piece(p []byte) { m.w.Piece(p) }
+
+// Piece writes the next bytes of a text whose Length was written.
+func (w *Writer) Piece(p []byte) {
+	w.buf = longcopy.Append(w.buf, p)
+	w.more()
 }
 
 // End ends the value.

@@ -63,7 +63,7 @@ func (b *Blocks) locate(offset int) (block *branch, within int) {
 // Past until the next call.
 func (b *Blocks) From(offset int) []byte {
 	block, within := b.locate(offset)
-	if hold := b.tree.hold; hold != nil && hold.reader {
+	if hold := b.tree.hold; hold != nil && (hold.reader || hold.paged) {
 		return b.tree.Leaf(block.child)[within:]
 	}
 	// The length comes from the node, because the leaf's own would cost a cache miss.

@@ -233,6 +233,9 @@ func HasTrees(t Type, e Encoding) bool { return treesOf(t, e) > 0 }
 // changes to snapshots, copies, checkpoints and undo. The caller saves a changed tree back into the root.
 func OpenTree(h Home, t Type, tree int) Tree {
 	opened := loadTree(h, h.Root()[tree*TreeStateBytes:])
+	if opened.paged() {
+		pagedHold(h, h.Hold())
+	}
 	if opened.hold != nil && tree >= layouts[t].SnapshotTrees {
 		opened.hold = &h.Hold().index
 	}

@@ -118,6 +118,9 @@ func (h *audience) absent(ref ds.Ref) []byte {
 
 func (t *Tree) paged() bool { return t.hold != nil && t.hold.paged }
 
+// Paged reports whether leaves may be absent, which Bytes leaves out.
+func (t *Tree) Paged() bool { return t.paged() }
+
 // occupied is what a leaf takes in the arena.
 func (t *Tree) occupied(leaf ds.Ref) int {
 	if isAbsent(leaf) {

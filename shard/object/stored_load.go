@@ -2,6 +2,7 @@ package object
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -39,9 +40,14 @@ func Load(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []
 	return l.loadMarked(t, e)
 }
 
-// LoadPaged is Load for a Pageable type. Leaves of its paged trees whose segments are not given are absent.
+// absentTrees is how many trees of a type may be loaded without their leaves. A type that is not Pageable can then only be saved.
+func absentTrees(t Type) int {
+	return cmp.Or(layouts[t%typesMax].pagedTrees, layouts[t%typesMax].Trees)
+}
+
+// LoadPaged is Load in which the leaves of absentTrees are absent, unless their segments are given.
 func LoadPaged(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []byte, m *Marks, err error) {
-	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments)), pagedTrees: layouts[t%typesMax].pagedTrees}
+	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments)), pagedTrees: absentTrees(t)}
 	return l.loadMarked(t, e)
 }
 
@@ -58,7 +64,7 @@ func readForPaging(t Type, e Encoding, head []byte, eachEndBytes int, read func(
 	var scratch ds.Arena
 	defer scratch.Close()
 	segments := map[uint32][]byte{}
-	l := loader{arena: &scratch, left: map[uint32][]byte{headNumber: head}, pagedTrees: layouts[t%typesMax].pagedTrees}
+	l := loader{arena: &scratch, left: map[uint32][]byte{headNumber: head}, pagedTrees: absentTrees(t)}
 	l.read = func(number uint32) (segment []byte, err error) {
 		if _, twice := segments[number]; twice || number == headNumber {
 			return nil, damaged(number, "is referred to twice")

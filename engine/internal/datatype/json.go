@@ -49,7 +49,7 @@ func withDocument(v Value, use func(d *document.Document)) {
 }
 
 func saveDocument(w Writer, v Value) bool {
-	withDocument(v, func(d *document.Document) { d.Save(w.Writer, rdb.TextBytesMax) })
+	withDocument(v, func(d *document.Document) { d.Save(w.Writer, rdb.TextBytesMax, w.Step) })
 	return true
 }
 

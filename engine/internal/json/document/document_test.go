@@ -247,7 +247,7 @@ func TestSaveDividesATextThatIsTooLong(t *testing.T) {
 	for textBytesMax, module := range map[int]*rdb.ModuleType{len(text): jsonrdb.RedisModule, len(text) - 1: jsonrdb.PiecesModule} {
 		_ = rdb.RegisterModule(module) // unless an earlier run of the test has
 		w, read := rdb.NewWriter(nil, rdb.Version), new(moduleReader)
-		d.Save(w, textBytesMax)
+		d.Save(w, textBytesMax, func() bool { return true })
 		payload, err := rdb.OpenPayload(w.Payload())
 		if err == nil {
 			err = payload.Visit(read)

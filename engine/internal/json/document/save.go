@@ -11,8 +11,8 @@ const gatheredBytesMax = 256 << 10
 // Save writes the document as a value of an RDB file, which jsonrdb.Read reads. A text of more than textBytesMax is
 // written as several texts, which only HyperKV reads.
 //
-// A large document is printed twice, since its length has to come first. It is never held whole.
-func (d *Document) Save(w *rdb.Writer, textBytesMax int) {
+// A large document is printed twice, since its length has to come first. It is never held whole: step is called after each piece.
+func (d *Document) Save(w *rdb.Writer, textBytesMax int, step func() bool) {
 	printTo := func(flush func([]byte)) {
 		p := Printer{Text: d.scratch[:0], Flush: flush}
 		p.Value(d, d.Root())
@@ -21,7 +21,7 @@ func (d *Document) Save(w *rdb.Writer, textBytesMax int) {
 			flush(p.Text)
 		}
 	}
-	if d.Bytes() <= gatheredBytesMax {
+	if d.Bytes() <= gatheredBytesMax && !d.chunks.Paged() {
 		m := w.Module(jsonrdb.RedisModule)
 		printTo(nil)
 		m.Text(d.scratch)
@@ -31,12 +31,12 @@ func (d *Document) Save(w *rdb.Writer, textBytesMax int) {
 	length := 0
 	if printTo(func(piece []byte) { length += len(piece) }); length > textBytesMax {
 		m := w.Module(jsonrdb.PiecesModule)
-		printTo(m.Text)
+		printTo(func(piece []byte) { m.Text(piece); step() })
 		m.End()
 		return
 	}
 	m := w.Module(jsonrdb.RedisModule)
 	m.BeginText(length)
-	printTo(m.Piece)
+	printTo(func(piece []byte) { m.Piece(piece); step() })
 	m.End()
 }
