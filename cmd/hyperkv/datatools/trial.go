@@ -64,7 +64,7 @@ func (c *checker) withEngine(needed StartSettings, replay func(*durable.Data) er
 	}
 	salvages := c.unreadable > 0 && !needed.Site && needed.Backend != backend.External // a site's CRDT metadata would still have the keys
 	if salvages {
-		settings["storage_backend"] = needed.Backend
+		settings["storage_backend"], settings["max_memory"] = needed.Backend, "0" // no checkpoint would make room
 	}
 	cfg, err := config.FromMap(settings)
 	if err != nil {
