@@ -98,7 +98,7 @@ func tryStart(t testing.TB, name string, settings ...string) (inside, error) {
 // tryStartWatched shows the server to watch while the data is being loaded.
 func tryStartWatched(t testing.TB, name string, watch func(*server.Server), settings ...string) (inside, error) {
 	all := map[string]string{"host": "127.0.0.1", "metrics_port": "0", "port": strconv.Itoa(testkit.FreePort(t)), "worker_threads": "3",
-		"enable_debug_command": "yes", "storage_backend": name, "data_dir": t.TempDir()}
+		"enable_debug_command": "yes", "storage_backend": name, "data_dir": t.TempDir(), "max_memory": "0"}
 	for _, setting := range settings {
 		name, value, _ := strings.Cut(setting, "=")
 		all[name] = value
