@@ -6,6 +6,9 @@ import "testing"
 
 // mendedStories show faults that must not return. The flag -mended plays them.
 var mendedStories = []string{
+	// Each pop loaded a small list whole.
+	"seed=789637 setup=cluster backend=rocksdb shards=1 disk=advised limits=few-connections apps=queue,loader value=10KB fill=400% " +
+		"events=loss@0:0-4,firewall@0:0-3,follow@0:8-12,cut@0:8-11 then=restore,restart",
 	// A start took a second copy of a large filter.
 	"seed=1 apps=blocklist fill=100% when=at-limit events=snapshot@0:0-1,stop@0:4-5",
 	// A snapshot kept all of a flushed database in memory.
