@@ -18,7 +18,7 @@ type Options struct {
 	Password string
 	// PreviousPassword, if set, is accepted too, and is tried with a site that refuses the Password.
 	PreviousPassword string
-	// LocksOut, if set, reports whether a caller with an Instance is refused because there is no Password; see peer.Lock.
+	// LocksOut, if set, reports whether the other end, with an Instance, is refused because there is no Password; see peer.Lock.
 	LocksOut func(instance string) bool
 	// ClientTLS and ServerTLS are how it is spoken at present; nil for not at all.
 	ClientTLS, ServerTLS func() *tls.Config
@@ -47,8 +47,10 @@ func (o *Options) lockFor(caller peer.Identity) *peer.Lock {
 	if o.LocksOut == nil || !o.LocksOut(caller.Instance) {
 		return nil
 	}
-	return &peer.Lock{Refusal: "the clients of the called site need a password, so a new link needs one too: give all sites a site_password"}
+	return &peer.Lock{Refusal: errLocked.Error()}
 }
+
+var errLocked = errors.New("the clients of one of the two sites need a password, so a new link needs one too: give all sites a site_password")
 
 // Dial connects to a site at an address.
 func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, error) {
@@ -73,6 +75,10 @@ func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, er
 	}, o.peer(), idPrefix+strconv.Itoa(site))
 	if stopWatching(); dialErr != nil {
 		return nil, dialErr
+	}
+	if err == nil && o.lockFor(callee) != nil { // the callee would write into this site
+		_ = raw.Close()
+		err = errLocked
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", address, inOurWords(err))

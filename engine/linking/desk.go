@@ -264,6 +264,7 @@ func (d *Desk) connect(site int) (done bool) {
 			}
 			var conn *sitelink.Conn
 			if conn, failed = d.site.links.Dial(d.ctx, site, addresses[i]); failed == nil {
+				d.site.peers.noteAdmitted(conn)
 				found, failed = answering, d.pull(reach, conn, missing)
 			}
 		}

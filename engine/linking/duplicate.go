@@ -59,7 +59,7 @@ type identity struct {
 	// These are guarded by peers.mu.
 	answered   bool
 	instance   string // that has answered last
-	admitted   string // the instance that was given changes last
+	admitted   string // the instance of the last link, in either direction
 	callers    map[*sitelink.Conn]struct{}
 	warnedLast time.Time
 	// recovered is the instance, without its mark, that has last shown a recovery, and recoveredAt its highest epoch.
@@ -195,7 +195,7 @@ func (ps *peers) noteAdmitted(conn *sitelink.Conn) {
 	ps.all[conn.Site].identity.admitted = conn.Instance
 }
 
-// hasAdmitted reports whether an instance is the one that has called last for some peer.
+// hasAdmitted reports whether an instance is that of the last link with some peer.
 func (ps *peers) hasAdmitted(instance string) bool {
 	defer ps.lock()()
 	for site := range ps.all {

@@ -23,9 +23,12 @@ func TestLockedSiteAdmitsNoNewSite(t *testing.T) {
 
 	all[2].start()
 	all[2].await("give all sites a site_password", "CRDT.STATUS")
+	all[2].do("SET first 0")
+	all[0].await("give all sites a site_password", "CRDT.STATUS")
 	all[0].do("SET third 1", "CRDT.RESUME 2")
 	all[1].await("1", "GET", "third")
-	testkit.Expect(t, all[2], "(integer) 0", "DBSIZE")
+	testkit.Expect(t, all[2], "(integer) 1", "DBSIZE")
+	testkit.Expect(t, all[0], `"1"`, "GET", "first")
 }
 
 func TestSiteWithUsersNeedsASitePassword(t *testing.T) {
