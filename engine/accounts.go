@@ -126,6 +126,7 @@ func (a *Accounts) passwordChanges() func(password string) error {
 			before = a.Default().User()
 			a.setPassword(password)
 		}
+		a.engine.config.PinPeerPasswords(a.engine.Params)
 		a.warnOfOpenDefault()
 		a.note()
 		return nil
@@ -152,7 +153,7 @@ func (a *Accounts) change(name string, by *Session, change func(*users.User) (*u
 	losesChannels := false
 	account, err := a.Change(name, func(old *users.User) (*users.User, error) {
 		u, err := change(old)
-		losesChannels = err == nil && old != nil && !u.KeepsChannelsOf(old)
+		losesChannels = err == nil && old != nil && !a.engine.keepsSubscriptions(u, old)
 		return u, err
 	})
 	if err != nil {

@@ -5,7 +5,8 @@ import "hyperkv/internal/config"
 // BypassedBy reports whether a client without a password may not do everything, while the port for nodes or for sites asks for no
 // secret. That port then admits no newcomer.
 func (a *Accounts) BypassedBy(port config.PeerPort) bool {
-	return port.TakesAnybody(a.engine.config) && (!a.Free() || !a.Default().User().Everything())
+	e := a.engine
+	return port.TakesAnybody(e.config) && (!a.Free() || !a.Default().User().Everything() || e.config.RefusesRemoteClients(e.Params))
 }
 
 // FullAccessPassword returns requirepass if a client that knows it may do everything, and otherwise "".

@@ -14,24 +14,32 @@ import (
 
 const errLoginForbidsPushes resp.Error = "NOPERM This connection subscribes to something that the user may not read. Unsubscribe or RESET first."
 
-// feeds are the flags of a session that is sent the commands of all clients, with the commands of which its user needs one.
-var feeds = [...]struct {
-	flag     uint32
-	commands []string
-}{{flagMonitor, []string{"monitor"}}, {flagReplica, []string{"psync", "sync"}}}
+// subscribeCommands begin the subscriptions of each kind.
+var subscribeCommands = [channelKinds]string{PlainChannel: "subscribe", Pattern: "psubscribe", ShardChannel: "ssubscribe"}
 
-// hasForbiddenFeed reports whether a session has one of the feeds that a user may not begin now. Safe for concurrent use.
+// mayBegin reports whether a user may run a command, given by its words.
+func (e *Engine) mayBegin(account *users.Account, words ...string) bool {
+	args := make([][]byte, len(words))
+	for i, word := range words {
+		args[i] = []byte(word)
+	}
+	c := e.Table.Find(words[0])
+	return c == nil || e.MayRun(account, c, args) == nil
+}
+
+// hasForbiddenFeed reports whether a session is sent the commands of all clients, which a user may not ask for. Safe for concurrent use.
 func hasForbiddenFeed(s *Session, account *users.Account) bool {
-	mayRun := func(name string) bool {
-		c := s.engine.Table.Find(name)
-		return c != nil && s.engine.MayRun(account, c, [][]byte{[]byte(name)}) == nil
-	}
-	for _, feed := range feeds {
-		if s.info.flags.Load()&feed.flag != 0 && !slices.ContainsFunc(feed.commands, mayRun) {
-			return true
-		}
-	}
-	return false
+	e, flags := s.engine, s.info.flags.Load()
+	return flags&flagMonitor != 0 && !e.mayBegin(account, "monitor") ||
+		flags&flagReplica != 0 && !e.mayBegin(account, "psync") && !e.mayBegin(account, "sync")
+}
+
+// keepsSubscriptions reports whether a user may surely subscribe to all that an earlier user could.
+func (e *Engine) keepsSubscriptions(u, old *users.User) bool {
+	return u.KeepsChannelsOf(old) && !slices.ContainsFunc(subscribeCommands[:], func(name string) bool {
+		c := e.Table.Find(name)
+		return c != nil && old.AllowsCommand(c.id) && !u.AllowsCommand(c.id)
+	})
 }
 
 // hasForbiddenPushes reports whether a session is sent something that a user may not read. By whoever may call Subscribe.
@@ -40,7 +48,7 @@ func hasForbiddenPushes(s *Session, account *users.Account) bool {
 		return false
 	}
 	for kind := range ChannelKind(channelKinds) {
-		if slices.ContainsFunc(s.Subscriptions(kind), func(name string) bool { return !account.User().MayHear([]byte(name), kind == Pattern) }) {
+		if slices.ContainsFunc(s.Subscriptions(kind), func(name string) bool { return !s.engine.mayBegin(account, subscribeCommands[kind], name) }) {
 			return true
 		}
 	}
@@ -100,7 +108,7 @@ func (c *channels) dismiss(but *Session, of *users.Account) {
 				for _, s := range sessions {
 					account := s.info.account.Load()
 					if s != but && account != nil && (of == nil || account == of) && !s.Killed() &&
-						!account.User().MayHear([]byte(channel.name), ChannelKind(kind) == Pattern) {
+						!s.engine.mayBegin(account, subscribeCommands[kind], channel.name) {
 						s.Kill(but)
 					}
 				}

@@ -73,6 +73,7 @@ func (t *trackingTable) tellReaders(c *shard.Change, readers []int64) {
 			return true
 		}
 		if account := s.Account(); account != nil && !account.User().MayUseDatabase(c.Database) {
+			s.tracking.forgetIfUserChanged()
 			return false
 		}
 		s.tracking.invalidate(changed)

@@ -222,6 +222,21 @@ func (i invalidation) isHiddenFrom(u *users.User) bool {
 	return i.key != nil && !u.MayAccess(i.database, i.key, users.Read)
 }
 
+// forgetIfUserChanged is for a change that the client is not told of. The client may have a copy from when its user could read
+// the key, so it is told that everything has changed. Safe for concurrent use.
+func (t *trackingClient) forgetIfUserChanged() {
+	m, user := t.mode.Load(), t.session.Account().User()
+	if m == nil {
+		return
+	}
+	m.pending.mu.Lock()
+	hasChanged := m.pending.cachedAs != user
+	m.pending.cachedAs = user
+	if m.pending.mu.Unlock(); hasChanged {
+		t.invalidate(invalidation{})
+	}
+}
+
 // noteLogin is called when the session has logged in.
 func (t *trackingClient) noteLogin() {
 	if m := t.mode.Load(); m != nil {

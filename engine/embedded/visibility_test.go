@@ -239,6 +239,10 @@ func TestInvalidationsNameOnlyReadableKeys(t *testing.T) {
 			addUser(t, admin, "shop", "resetkeys ~shop:* %W~old")
 			return shop
 		})
+		f(mode, func(admin, shop *testkit.Conn) *testkit.Conn {
+			addUser(t, admin, "shop", "db=1")
+			return shop
+		})
 		f(mode, func(_, shop *testkit.Conn) *testkit.Conn {
 			testkit.Must(t, shop, "AUTH", "guest", "-")
 			return shop
@@ -274,7 +278,7 @@ func TestFeedsEndWithTheirPermission(t *testing.T) {
 					c.must("PUBLISH", "pay", "salary")
 					c.must("SPUBLISH", "pay", "salary")
 					pushesUntil(t, conn, "salary")
-					addUser(t, admin, "peer", "resetchannels -monitor")
+					addUser(t, admin, "peer", "-@all")
 				} else {
 					pushesUntil(t, conn, "NOPERM")
 					addUser(t, admin, "payroll", "resetchannels -monitor")

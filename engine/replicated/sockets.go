@@ -52,7 +52,8 @@ func (d *Dataset) guard(h config.ListenHost) error {
 	case d.secure && p.String("tls-ca-cert-file")+p.String("tls-ca-cert-dir") == "":
 		return errors.New("tls_cluster needs tls_ca: nodes show each other certificates of that authority")
 	case d.secure || d.password() != "" || h.Local():
-	case d.o.Config.KeepsClientsOut(p):
+	case d.o.Config.RefusesRemoteClients(p) && d.files.known != nil && !d.o.Config.KeepsClientsOut(p): // a member, whose lock holds
+	case d.o.Config.RefusesRemoteClients(p) || d.o.Config.KeepsClientsOut(p):
 		return errors.New("anybody who reaches cluster_port could read and write all data: set cluster_password or tls_cluster" + config.OpenPortRemedy)
 	default:
 		d.log.Warn("anybody who reaches cluster_port can read and write all data: set cluster_password")

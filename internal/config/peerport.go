@@ -2,6 +2,7 @@ package config
 
 import (
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -32,10 +33,15 @@ func (p *Params) SourceAddress() net.Addr {
 	return nil
 }
 
-// KeepsClientsOut says that something else than auth_password does, which such a port must be no way around.
+// KeepsClientsOut says that users or TLS do, which such a port must be no way around.
 func (c *Config) KeepsClientsOut(p *Params) bool {
 	_, secure := c.Ports()
-	return p.String("users") != "" || p.String("aclfile") != "" || p.Bool("protected-mode") || secure != nil
+	return p.String("users") != "" || p.String("aclfile") != "" || secure != nil
+}
+
+// RefusesRemoteClients reports whether protected mode acts on a server without a password.
+func (c *Config) RefusesRemoteClients(p *Params) bool {
+	return p.Bool("protected-mode") && slices.ContainsFunc(c.ListenHosts(), func(h ListenHost) bool { return !h.Local() })
 }
 
 // OpenPortRemedy ends the error for a port that would be such a way.
@@ -59,6 +65,23 @@ func (p PeerPort) TakesAnybody(c *Config) bool {
 		opened, noPassword, noTLS = c.Text("site_id") != "0", false, false
 	}
 	return opened && (noPassword || c.AuthPassword == "" && c.Text(p.password) == "") && (noTLS || c.Text(p.tls) != "yes")
+}
+
+// PinPeerPasswords is called when auth_password changes. The passwords of both ports default to that of the start, so after
+// CONFIG REWRITE the next start would have other passwords than the server's peers. The settings therefore get their present meaning.
+func (c *Config) PinPeerPasswords(p *Params) {
+	if c.Text("site_id") != "0" && p.String(SitePort.password) == "" {
+		p.Note(SitePort.password, c.AuthPassword)
+	}
+	switch _, noTLS := c.Securing(); {
+	case !c.EnableClustering || p.String(NodePort.password) != "":
+	case c.AuthPassword != "":
+		p.Note(NodePort.password, c.AuthPassword)
+	case noTLS:
+		p.Note("cluster_securing", "both")
+	default:
+		p.Note("cluster_securing", "password")
+	}
 }
 
 // Securing reports what cluster_securing lets other nodes do without.

@@ -214,7 +214,7 @@ func (t *Topology) validRecoveries() bool {
 
 const (
 	// MismatchRemedy says what to do about a node that is Mismatched.
-	MismatchRemedy = "give all nodes the same cluster_password, cluster_name and tls_cluster, and valid certificates"
+	MismatchRemedy = "give all nodes the same cluster_password, cluster_name and tls_cluster, and valid certificates; a first password needs cluster_securing"
 	// NotLostRemedy says what to do about a node that is out of reach, and still answers.
 	NotLostRemedy = "It may be taking writes that a recovery would drop: mend the network, and " + MismatchRemedy +
 		". To give it up all the same, stop the server at that address first"

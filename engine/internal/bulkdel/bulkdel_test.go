@@ -207,6 +207,10 @@ func TestRights(t *testing.T) {
 	if some, all := do(t, tenant, "BULKDEL LIST").Elems, do(t, c, "BULKDEL LIST").Elems; len(some) != 2 || len(all) != 3 {
 		t.Errorf("the tenant sees %d jobs, and the operator %d", len(some), len(all))
 	}
+	do(t, c, "ACL SETUSER tenant resetkeys clearselectors")
+	if shown := do(t, tenant, "BULKDEL LIST").String(); strings.Contains(shown, `"a:`) || strings.Contains(shown, `"b:`) {
+		t.Errorf("without its keys, the tenant is shown %s", shown)
+	}
 }
 
 // The index shrinks under the job, so that SCAN returns some of the remaining keys twice.

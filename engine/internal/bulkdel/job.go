@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -178,7 +179,9 @@ func (j *job) writeReport(w *resp.Writer) error {
 	field("matched").Int(p.matched)
 	field("deleted").Int(p.deleted)
 	field("denied").Int(p.denied)
-	field("sample").BulkStrings(p.sample...)
+	field("sample").BulkStrings(slices.DeleteFunc(slices.Clone(p.sample), func(key string) bool {
+		return !j.account.User().MayAccess(j.database, []byte(key), users.AnyAccess)
+	})...)
 	field("pattern").Bulk(j.pattern)
 	field("type").BulkString(j.typeName)
 	field("rate").Int(j.rate)
