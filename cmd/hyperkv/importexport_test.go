@@ -92,6 +92,16 @@ func TestImportSettings(t *testing.T) {
 	}
 }
 
+func TestEmptyDumpIsNoConfiguration(t *testing.T) {
+	dump := filepath.Join(t.TempDir(), "dump.rdb")
+	if err := os.WriteFile(dump, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, _, failed := hyperkv(t, "check", dump); !failed {
+		t.Error(out)
+	}
+}
+
 // A log is exported in every format, from what its commands have made.
 func TestExportOfLog(t *testing.T) {
 	dir := t.TempDir()

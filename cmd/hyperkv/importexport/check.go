@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -27,7 +28,7 @@ func IsDataset(path string) bool {
 	}
 	start, err := firstBytes(path)
 	return err == nil && (rdb.IsFile(start) || bytes.HasPrefix(start, []byte("*")) || bytes.HasPrefix(start, []byte("#TS:")) ||
-		strings.HasSuffix(path, ".manifest"))
+		slices.Contains([]string{".manifest", ".rdb", ".aof"}, filepath.Ext(path)))
 }
 
 // Check reads a file of a Redis as an import does, and says what that would leave out.
