@@ -14,7 +14,9 @@ func newFeed(l *workload) application {
 			}
 		}
 		k.do("XGROUP", "CREATE", key, "readers", "0", "MKSTREAM") // as a rule, the group is there
-		_, err := k.add(l.batch(), func(id int) command { return command{"XADD", key, "ACKED", "MAXLEN", "1000", "*", "order", l.value(id)} })
+		_, err := k.add(l.batch(), func(id int) command {
+			return command{"XADD", key, "ACKED", "MAXLEN", "1000", "*", "order", l.value(id)}
+		})
 		return err
 	}
 	return application{step: step, check: orders{l}.check}

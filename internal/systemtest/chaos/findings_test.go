@@ -226,7 +226,9 @@ func outliveFullDisk(t *testing.T, hasReserve bool) {
 		leader.mustInject(noSpace)
 	}
 	r.employ(r.newClient(), *pace, writeBallast) // the log has room in reserve
-	r.await("the node to name its disk", func() bool { return strings.Contains(leader.log(), "disk is") || strings.Contains(leader.log(), "disk has room") })
+	r.await("the node to name its disk", func() bool {
+		return strings.Contains(leader.log(), "disk is") || strings.Contains(leader.log(), "disk has room")
+	})
 	r.awaitWrites()
 	if leader.server.ended() {
 		t.Errorf("the node has ended:\n%s", leader.log())
