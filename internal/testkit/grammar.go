@@ -16,32 +16,51 @@ type Grammar struct {
 	Group      string
 	Categories []string // of ACL, with the @
 	HasKey     bool
-	arguments  []resp.Value
+	arguments  []argument
+}
+
+// An argument is a node of a command's syntax. Its parts are those of a block or a choice.
+type argument struct {
+	name, kind, token string
+	flags             []string
+	parts             []argument
 }
 
 // Grammars reads the command table of a server, by a connection that speaks RESP2. They are in the order of their names.
 func Grammars(c Doer) (all []Grammar, _ error) {
-	table, err := c.Do("COMMAND", "DOCS")
-	if err = cmp.Or(err, table.Err()); err != nil {
+	docs, err := c.Do("COMMAND", "DOCS")
+	if err = cmp.Or(err, docs.Err()); err != nil {
 		return nil, err
 	}
-	for docs := table.Elems; len(docs) > 0; docs = docs[2:] {
-		name, doc := docs[0].Text(), docs[1]
-		if subcommands := entry(doc, "subcommands").Elems; len(subcommands) > 0 {
-			docs = append(docs, subcommands...)
-			continue
-		}
-		info, err := c.Do("COMMAND", "INFO", name)
+	all = grammarsIn(docs) // before the next reply takes the place of this one
+	for i := range all {
+		info, err := c.Do("COMMAND", "INFO", all[i].Name())
 		if err = cmp.Or(err, info.Err()); err != nil {
 			return nil, err
 		}
-		all = append(all, Grammar{
-			Words: strings.Split(strings.ToUpper(name), "|"), Group: entry(doc, "group").Text(),
-			Categories: texts(info.Elems[0].Elems[6]), HasKey: len(info.Elems[0].Elems[8].Elems) > 0, arguments: entry(doc, "arguments").Elems,
-		})
+		all[i].Categories, all[i].HasKey = texts(info.Elems[0].Elems[6]), len(info.Elems[0].Elems[8].Elems) > 0
 	}
 	slices.SortFunc(all, func(a, b Grammar) int { return slices.Compare(a.Words, b.Words) })
 	return all, nil
+}
+
+func grammarsIn(docs resp.Value) (all []Grammar) {
+	for pair := range slices.Chunk(docs.Elems, 2) {
+		name, doc := pair[0].Text(), pair[1]
+		if subcommands := grammarsIn(entry(doc, "subcommands")); len(subcommands) > 0 {
+			all = append(all, subcommands...)
+			continue
+		}
+		all = append(all, Grammar{Words: strings.Split(strings.ToUpper(name), "|"), Group: entry(doc, "group").Text(), arguments: argumentsOf(doc)})
+	}
+	return all
+}
+
+func argumentsOf(doc resp.Value) (all []argument) {
+	for _, a := range entry(doc, "arguments").Elems {
+		all = append(all, argument{entry(a, "name").Text(), entry(a, "type").Text(), entry(a, "token").Text(), texts(entry(a, "flags")), argumentsOf(a)})
+	}
+	return all
 }
 
 // entry is the value of a name in a flat map, or the zero value.
@@ -82,17 +101,17 @@ type drawing struct {
 	times int
 }
 
-func (d *drawing) sequence(arguments []resp.Value) {
+func (d *drawing) sequence(arguments []argument) {
 	for _, a := range arguments {
-		if slices.Contains(texts(entry(a, "flags")), "optional") && d.random.IntN(8) >= d.optionsInEight {
+		if slices.Contains(a.flags, "optional") && d.random.IntN(8) >= d.optionsInEight {
 			continue
 		}
 		d.argument(a)
 	}
 }
 
-func (d *drawing) argument(a resp.Value) {
-	flags, token, times := texts(entry(a, "flags")), entry(a, "token").Text(), 1
+func (d *drawing) argument(a argument) {
+	flags, token, times := a.flags, a.token, 1
 	if slices.Contains(flags, "multiple") {
 		if d.times == 0 {
 			d.times = 1 + d.random.IntN(2)
@@ -103,7 +122,7 @@ func (d *drawing) argument(a resp.Value) {
 		if token != "" && (i == 0 || slices.Contains(flags, "multiple_token")) {
 			d.words = append(d.words, token)
 		}
-		switch name, kind, parts := entry(a, "name").Text(), entry(a, "type").Text(), entry(a, "arguments").Elems; {
+		switch name, kind, parts := a.name, a.kind, a.parts; {
 		case kind == "pure-token":
 		case kind == "block":
 			d.sequence(parts)
