@@ -17,7 +17,7 @@ const errLoginForbidsPushes resp.Error = "NOPERM This connection subscribes to s
 // subscribeCommands begin the subscriptions of each kind.
 var subscribeCommands = [channelKinds]string{PlainChannel: "subscribe", Pattern: "psubscribe", ShardChannel: "ssubscribe"}
 
-// mayBegin reports whether a user may run a command, given by its words.
+// mayBegin reports whether a user may run a command, given by its words. An engine without the command has no rule against it.
 func (e *Engine) mayBegin(account *users.Account, words ...string) bool {
 	args := make([][]byte, len(words))
 	for i, word := range words {
@@ -25,6 +25,10 @@ func (e *Engine) mayBegin(account *users.Account, words ...string) bool {
 	}
 	c := e.Table.Find(words[0])
 	return c == nil || e.MayRun(account, c, args) == nil
+}
+
+func (e *Engine) maySubscribe(account *users.Account, kind ChannelKind, name string) bool {
+	return account.User().MayHear([]byte(name), kind == Pattern) && e.mayBegin(account, subscribeCommands[kind], name)
 }
 
 // hasForbiddenFeed reports whether a session is sent the commands of all clients, which a user may not ask for. Safe for concurrent use.
@@ -48,7 +52,7 @@ func hasForbiddenPushes(s *Session, account *users.Account) bool {
 		return false
 	}
 	for kind := range ChannelKind(channelKinds) {
-		if slices.ContainsFunc(s.Subscriptions(kind), func(name string) bool { return !s.engine.mayBegin(account, subscribeCommands[kind], name) }) {
+		if slices.ContainsFunc(s.Subscriptions(kind), func(name string) bool { return !s.engine.maySubscribe(account, kind, name) }) {
 			return true
 		}
 	}
@@ -108,7 +112,7 @@ func (c *channels) dismiss(but *Session, of *users.Account) {
 				for _, s := range sessions {
 					account := s.info.account.Load()
 					if s != but && account != nil && (of == nil || account == of) && !s.Killed() &&
-						!s.engine.mayBegin(account, subscribeCommands[kind], channel.name) {
+						!s.engine.maySubscribe(account, ChannelKind(kind), channel.name) {
 						s.Kill(but)
 					}
 				}
