@@ -254,7 +254,7 @@ func TestBrowsingNeedsTheUsersPermissions(t *testing.T) {
 	v := s.visit(t)
 	has(t, v.login("ada", "pw"), "200 ")
 	l := v.list(object{})
-	equal(t, "she has SCAN, and no sizes", fmt.Sprint(l.Keys, l.Bytes, l.Measured), "3 0 false")
+	equal(t, "she has SCAN of her keys, and no sizes", fmt.Sprint(l.Keys, l.Bytes, l.Measured), "2 0 false")
 	has(t, v.edit("hers:1", "string change", "", "w", v.seen("hers:1")), "200 ")
 	testkit.Expect(t, c, "(empty array)", "ACL", "LOG") // nothing has been tried that she may not do
 	has(t, v.edit("shared:1", "string change", "", "w", v.seen("shared:1")), "403 ", "NOPERM")
@@ -290,8 +290,8 @@ func TestBrowsingInCluster(t *testing.T) {
 			testkit.Must(t, c, "CONFIG", "SET", "cluster-proxy", "no")
 			testkit.Eventually(t, "ada's login", func() bool { return strings.Contains(v.run("ACL USERS"), "ada") })
 			has(t, ada.login("ada", "pw"), "200 ")
-			for _, who := range []*visitor{v, ada} {
-				equal(t, "keys of the whole cluster", who.list(object{"prefix": []byte("k:")}).Keys, 500)
+			for who, keys := range map[*visitor]int64{v: 500, ada: 111} {
+				equal(t, "the user's keys of the whole cluster", who.list(object{"prefix": []byte("k:")}).Keys, keys)
 				for i := range 10 {
 					key := fmt.Sprint("k:1", i)
 					k := who.key(key, "")

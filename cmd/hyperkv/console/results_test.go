@@ -12,7 +12,7 @@ import (
 
 // fillArticles makes the index articles, of 30 hashes with 400 words each, and the user reader. The word "foxes" is far down in each.
 func fillArticles(t *testing.T, c *testkit.Conn) {
-	testkit.Must(t, c, strings.Fields("ACL SETUSER reader on >pw ~* +@read")...)
+	testkit.Must(t, c, strings.Fields("ACL SETUSER reader on >pw ~* +@read +ft._list")...)
 	testkit.Must(t, c, strings.Fields("FT.CREATE articles PREFIX 1 article: SCHEMA title TEXT SORTABLE body TEXT topic TAG SORTABLE year NUMERIC "+
 		"embedding VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2")...)
 	prose := strings.Repeat("The river rose in spring, and the café closed early. ", 20)

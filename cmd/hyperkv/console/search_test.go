@@ -64,7 +64,7 @@ func TestIndexesAreListed(t *testing.T) {
 	has(t, v.post("indexes", object{"database": -1}, nil), "400 ")
 
 	// A user learns nothing of keys, or of databases, that are not the user's.
-	testkit.Must(t, c, strings.Fields("ACL SETUSER clerk on >pw db=0 ~order:* +@read +select")...)
+	testkit.Must(t, c, strings.Fields("ACL SETUSER clerk on >pw db=0 ~order:* +@read +select +ft._list")...)
 	testkit.Must(t, c, strings.Fields("ACL SETUSER getter on >pw ~* +get")...)
 	clerk, getter := s.visit(t), s.visit(t)
 	has(t, clerk.login("clerk", "pw")+getter.login("getter", "pw"), "200 ")
@@ -120,7 +120,7 @@ func TestPageOfSearch(t *testing.T) {
 	b := startBrowser(t)
 	s := start(t, "--auth-password", "secret")
 	c := s.admin(t)
-	testkit.Must(t, c, strings.Fields("ACL SETUSER shop on >pw db=5,7 ~book:* ~order:* +@all -@admin")...)
+	testkit.Must(t, c, strings.Fields("ACL SETUSER shop on >pw db=5,7 ~book:* ~order:* +@all -@admin +ft._list")...)
 	testkit.Must(t, c, "SELECT", "7")
 	fillIndexes(t, c)
 	testkit.Must(t, c, "FT.CREATE", markup, "SCHEMA", "title", "TEXT")

@@ -55,7 +55,9 @@ func TestHealthyServer(t *testing.T) {
 		saying(t, "current_eviction_exceeded_time", "30000")(e)
 	})
 	f("disk", Note, "not accessible", saying(t, "run_id", "that of another folder"))
-	open := func(e *exam) { _ = e.settings.Adjust("host", "0.0.0.0", "test") }
+	listening := func(e *exam) { _ = e.settings.Adjust("host", "0.0.0.0", "test") }
+	f("access", OK, "not open to the network", listening)
+	open := func(e *exam) { listening(e); _ = e.settings.Adjust("protected_mode", "no", "test") }
 	f("access", Warning, "Set auth_password", open)
 	do(t, c, "ACL SETUSER admin on >secret ~* +@all", "AUTH admin secret", "ACL SETUSER default off")
 	o.Login = remote.Login{User: "admin", Password: "secret"}
