@@ -88,7 +88,8 @@ func TestCheckForeseesTheStart(t *testing.T) {
 		{free, free, "", "metrics_port: listen on 127.0.0.1:" + strconv.Itoa(free) + ": address already in use\n"},
 		{free, 0, "data_dir: " + file + "\n", "data_dir: " + file + " is no folder\n"},
 		{free, 0, "data_dir: " + used + "\n", "data_dir: data_dir " + used + ": another process uses it (hyperkv serve, pid "},
-		{free, 0, "host: 0.0.0.0\n", "warning: everybody who reaches this address can use the server"},
+		{free, 0, "host: 0.0.0.0\n", "warning: there is no password, so clients outside this machine or container are refused"},
+		{free, 0, "host: 0.0.0.0\nprotected_mode: no\n", "warning: everybody who reaches this address can use the server"},
 	} {
 		text := "port: " + strconv.Itoa(c.port) + "\nmetrics_port: " + strconv.Itoa(c.metrics) + "\n" + c.lines
 		if !strings.Contains(text, "data_dir") {
