@@ -145,8 +145,18 @@ func (c *Cursor) pin(h Home, kind leafKind, use LeafUse) {
 	}
 }
 
-// readAbsent returns the cursor's absent leaf, and how much room it had to spare.
+// readAbsent is readAlone for a reader that may go on from leaf to leaf.
 func (c *Cursor) readAbsent(p Pager, kind leafKind, use LeafUse) (spare int, body []byte) {
+	spare, body, readsAhead := c.readAlone(p, kind, use)
+	if readsAhead {
+		c.readAhead(p, 1)
+		c.readAhead(p, -1)
+	}
+	return spare, body
+}
+
+// readAlone returns the cursor's absent leaf, how much room it had to spare, and whether the Pager would read ahead.
+func (c *Cursor) readAlone(p Pager, kind leafKind, use LeafUse) (spare int, body []byte, readsAhead bool) {
 	number := segmentOf(c.Leaf())
 	segment, readsAhead := p.Segment(number, use)
 	room, body, err := openSegment(segment, number, part{leaves: kind}.kind())
@@ -156,11 +166,7 @@ func (c *Cursor) readAbsent(p Pager, kind leafKind, use LeafUse) (spare int, bod
 	if err != nil {
 		p.Fail(err)
 	}
-	if readsAhead {
-		c.readAhead(p, 1)
-		c.readAhead(p, -1)
-	}
-	return spare, body
+	return spare, body, readsAhead
 }
 
 // readAheadLeaves is how far a Pager is told to read ahead. It may do less.
@@ -186,22 +192,21 @@ func (c *Cursor) readAhead(p Pager, by int) {
 // pageIn makes the cursor's leaf resident, after Home.Change.
 func (c *Cursor) pageIn(h Home, kind leafKind) {
 	if isAbsent(c.Leaf()) {
-		c.install(pagerOf(h), c.tree.hold.marks, kind)
+		spare, body := c.readAbsent(pagerOf(h), kind, LeafScanned)
+		c.install(c.tree.hold.marks, kind, spare, body)
 	}
 }
 
-// install gives the cursor's absent leaf a place in the arena. Its node has the same segment as before.
-func (c *Cursor) install(p Pager, m *Marks, kind leafKind) (bytes int) {
+// install gives the cursor's absent leaf, which has just been read, a place in the arena. Its node has the same segment as before.
+func (c *Cursor) install(m *Marks, kind leafKind, spare int, body []byte) {
 	invariant.Assert(m != nil, "a leaf is paged in without Marks")
 	t, segment := c.tree, segmentOf(c.Leaf())
-	spare, body := c.readAbsent(p, kind, LeafScanned)
 	ref := t.NewLeaf(len(body), spare)
 	copy(leafBytes(t.arena, nil, ref), body)
 	parent := c.path[t.depth-1].node
 	t.arena.Keep(parent, nodeBytes(t.node(parent).count()))
 	c.branch().child = ref
 	m.pageIn(segment, ref, part{leaves: kind}, t.arena.Occupied(ref))
-	return len(body)
 }
 
 // PageInAll makes all leaves of a collection resident. That is no change of the collection, and may end at any leaf.
@@ -211,9 +216,10 @@ func (m *Marks) PageInAll(t Type, h PagedHome) {
 		tree, p := LoadTree(h.Nodes(), state), h.Pager()
 		for c := tree.First(); m.absent > 0 && c.Valid(); c.Next() {
 			if isAbsent(c.Leaf()) {
-				bytes := c.install(p, m, leavesOf(t, i))
+				spare, body := c.readAbsent(p, leavesOf(t, i), LeafScanned)
+				c.install(m, leavesOf(t, i), spare, body)
 				tree.Save(state)
-				p.Charge(bytes)
+				p.Charge(len(body))
 			}
 		}
 	}

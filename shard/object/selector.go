@@ -73,12 +73,14 @@ func (s *Selector) expect(leaves int) {
 	s.all = s.all || leaves > max(fewLeaves, s.marks.absent/wholeShare)
 }
 
+// pageIn reads nothing ahead: leaves are selected anywhere in a tree, so a resident neighbour says nothing about the next.
 func (s *Selector) pageIn(c *Cursor) {
 	if !c.Valid() || !isAbsent(c.Leaf()) {
 		return
 	}
 	s.try(func() {
-		c.install(s.home.Pager(), s.marks, opaqueLeaves)
+		spare, body, _ := c.readAlone(s.home.Pager(), opaqueLeaves, LeafScanned)
+		c.install(s.marks, opaqueLeaves, spare, body)
 		if root := s.home.Root(); c.tree == s.elements {
 			c.tree.Save(root)
 		} else {

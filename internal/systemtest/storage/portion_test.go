@@ -111,6 +111,22 @@ func TestCommandsReadFewLeaves(t *testing.T) {
 	}
 }
 
+// A script that declares no key selects its leaves under the turn, as SPOP always does. Some are the first of their tree, and
+// many lie beside one that is resident, which in a queue would be the sign of a consumer.
+func TestSelectedLeavesAreNotReadAhead(t *testing.T) {
+	s, _, disk := startKeyed(t)
+	for _, call := range []string{`'HGET', 'h', m`, `'HDEL', 'h', m`, `'SISMEMBER', 's', m`, `'SPOP', 's'`, `'ZSCORE', 'z', m`, `'ZPOPMIN', 'z'`} {
+		s.pageKeyed()
+		before := disk.Reads()
+		used := s.during(leafReads, func() {
+			s.do(`EVAL "for n = 1, 100 do local m = string.format('%05d-of-a-large-collection', 97 * n) redis.call(` + call + `) end" 0`)
+		})
+		if reads := disk.Reads() - before; used == 0 || reads != used {
+			t.Errorf("%s: %d reads for %d leaves", call, reads, used)
+		}
+	}
+}
+
 func TestOtherCommandsGetTheWholeValueOffTheTurn(t *testing.T) {
 	s, plain, _ := startKeyed(t)
 	for _, command := range wholeCommands {
