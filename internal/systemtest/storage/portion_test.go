@@ -46,8 +46,10 @@ func startKeyed(t *testing.T, settings ...string) (paged, plain inside, disk *ba
 // pageKeyed leaves only the nodes of those keys in memory.
 func (c client) pageKeyed() { c.do("DEBUG DEMOTE", "HLEN h", "SCARD s", "ZCARD z") }
 
-// withMembers puts members in the place of A, B and C.
-var withMembers = strings.NewReplacer(" A ", " "+member(1234)+" ", " B ", " "+member(5678)+" ", " C ", " "+member(9012)+" ")
+// withMembers puts members in the place of A, B and C, and in that of NEW and OTHER names that fillKeyed has not used. A draw
+// may answer any of them.
+var withMembers = strings.NewReplacer(" A ", " "+member(1234)+" ", " B ", " "+member(5678)+" ", " C ", " "+member(9012)+" ",
+	" NEW ", " "+member(keyedMembers)+" ", " OTHER ", " "+member(keyedMembers+1)+" ")
 
 func keyedCommands(list string) (commands []string) {
 	for command := range strings.SplitSeq(list, ";") {
@@ -57,14 +59,14 @@ func keyedCommands(list string) (commands []string) {
 }
 
 var (
-	portionCommands = keyedCommands(`HGET h A;HMGET h A B none;HEXISTS h B;HSTRLEN h C;HLEN h;HSET h A 1 new 2;HMSET h B 1;HSETNX h other 1;HINCRBY h C 2;` +
+	portionCommands = keyedCommands(`HGET h A;HMGET h A B none;HEXISTS h B;HSTRLEN h C;HLEN h;HSET h A 1 NEW 2;HMSET h B 1;HSETNX h OTHER 1;HINCRBY h C 2;` +
 		`HINCRBYFLOAT h C 0.5;HSCAN h 2000000000 COUNT 20 NOVALUES;HEXPIRE h 99999 FIELDS 1 A;HPEXPIRE h 99999999 FIELDS 1 A;HEXPIREAT h 9999999999 FIELDS 1 A;` +
 		`HPEXPIREAT h 9999999999000 NX FIELDS 2 A B;HEXPIRETIME h FIELDS 1 A;HPEXPIRETIME h FIELDS 1 B;HPERSIST h FIELDS 1 A;HTTL h FIELDS 1 A;HPTTL h FIELDS 1 A;` +
 		`HGETEX h PERSIST FIELDS 1 B;HSETEX h FIELDS 1 C 3;HGETDEL h FIELDS 1 B;HDEL h A C;` +
-		`SISMEMBER s A;SMISMEMBER s B none;SCARD s;SADD s new A;SREM s B none;SMOVE s small C;SSCAN s 3000000000;` +
+		`SISMEMBER s A;SMISMEMBER s B none;SCARD s;SADD s NEW A;SREM s B none;SMOVE s small C;SSCAN s 3000000000;` +
 		`SEXPIRE s 99999 MEMBERS 1 A;SPEXPIRE s 99999999 MEMBERS 1 A;SEXPIREAT s 9999999999 MEMBERS 1 A;SPEXPIREAT s 9999999999000 MEMBERS 1 A;SEXPIRETIME s MEMBERS 1 A;` +
 		`SPEXPIRETIME s MEMBERS 1 A;SPERSIST s MEMBERS 1 A;STTL s MEMBERS 1 A;SPTTL s MEMBERS 1 A;SADDEX s MEMBERS 1 B;` +
-		`ZSCORE z A;ZMSCORE z B none;ZCARD z;ZRANK z C WITHSCORE;ZREVRANK z A;ZADD z GT CH 7000.5 A 4.5 new;ZINCRBY z -3000 B;ZREM z C;ZCOUNT z 100 9000;` +
+		`ZSCORE z A;ZMSCORE z B none;ZCARD z;ZRANK z C WITHSCORE;ZREVRANK z A;ZADD z GT CH 7000.5 A 4.5 NEW;ZINCRBY z -3000 B;ZREM z C;ZCOUNT z 100 9000;` +
 		`ZRANGE z 5000 5019 WITHSCORES;ZREVRANGE z 100 119;ZRANGEBYSCORE z 3000 +inf LIMIT 5 10;ZREVRANGEBYSCORE z 8000 7990;ZLEXCOUNT z - +;` +
 		`ZRANGEBYLEX z - + LIMIT 4000 5;ZREVRANGEBYLEX z + - LIMIT 4000 5;ZPOPMIN z;ZPOPMAX z 3;ZMPOP 2 none z MAX COUNT 2;BZPOPMIN z 1;BZPOPMAX none z 1;` +
 		`BZMPOP 1 1 z MIN;ZREMRANGEBYRANK z 2000 2003;ZREMRANGEBYSCORE z 6000 6003;ZREMRANGEBYLEX z + +`)
