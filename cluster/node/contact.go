@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/ed25519"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ type hello struct {
 	Cluster     string           `json:"cluster"`           // the ID of its topology, "" without one
 	Lineage     topology.Lineage `json:"lineage,omitempty"` // of that topology
 	Token       string           `json:"token"`
+	Key         PublicKey        `json:"key,omitzero"`
 	Sequence    uint64           `json:"sequence"` // within the run of that token
 	ClockMillis int64            `json:"clock_ms"`
 	Rules       topology.Rules   `json:"rules"`
@@ -90,6 +92,9 @@ func (n *Node) hello() hello {
 	defer n.contacts.mu.Unlock()
 	n.contacts.sequence++
 	h := hello{Node: n.o.Self, Token: n.token, Sequence: n.contacts.sequence, ClockMillis: n.o.Now().UnixMilli(), Rules: n.o.Rules, Report: n.report()}
+	if n.o.Key != nil {
+		h.Key = PublicKey(n.o.Key.Public().(ed25519.PublicKey))
+	}
 	if t := n.offered.Load(); t != nil {
 		h.Cluster, h.Rules, h.Lineage = t.ID, t.Rules, t.Lineage()
 	} else if n.host != nil {
@@ -145,6 +150,7 @@ func (n *Node) hear(h hello) {
 	if h.Token != c.hello.Token || h.Sequence > c.hello.Sequence {
 		c.hello, c.heard = h, time.Now()
 		c.stream.hear(&h)
+		n.noteKey(&h)
 	}
 	if t == nil && (h.Cluster != "" || len(n.met()) >= n.o.Rules.Replicas) {
 		n.contacts.company = true

@@ -12,7 +12,7 @@
 // The users are part of the topology, so a login is provisional until the meta group has confirmed that the node's
 // topology is the newest (freshness.go, engine/clusterlogin.go).
 //
-// Start with Node in node.go. joining.go says which node bootstraps a cluster and which nodes may join; then read
+// Start with Node in node.go. joining.go says which node bootstraps a cluster, and keys.go how nodes know each other; then read
 // meta.go and steering.go. What nodes say to each other beside Raft is in message.go and contact.go, and links.go
 // says what becomes of half-broken networks. recovery.go, liveness.go and outcasts.go are for a cluster that has lost a
 // majority, and rivals.go for two clusters of one name.

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"hyperkv/cluster/peer"
 	"hyperkv/internal/backoff"
 	"hyperkv/internal/topology"
 )
@@ -262,14 +261,6 @@ func (n *Node) checkRoom(rules topology.Rules) error {
 		return nil
 	}
 	return &RoomError{Shards: rules.Shards, Room: n.host.Shards()}
-}
-
-// lockFor is peer.Options.LockFor. Nodes without a cluster take each other's calls, so that they can bootstrap one.
-func (n *Node) lockFor(caller peer.Identity) *peer.Lock {
-	if t := n.offered.Load(); n.o.Lock == nil || t == nil || t.Node(caller.ID) != nil {
-		return nil
-	}
-	return n.o.Lock()
 }
 
 // answerJoin adds a node, or says why it never will.

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/rand"
 	"log/slog"
+	"maps"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -22,8 +24,15 @@ type Options struct {
 	Cluster, Password string
 	PreviousPassword  string // see peer.Options
 	PasswordOptional  bool   // see peer.Options
-	// Lock, if set, returns what a node that is no member has to pass at present, or nil.
-	Lock  func() *peer.Lock
+	// Lock, if set, returns a new peer.Lock without its Knows, or nil while the port needs none.
+	Lock func() *peer.Lock
+	// Key is the node's own, and Keys are those of the others as KeepKeys was given them last. KeySuffices says that a node with a known
+	// key needs no password. All are optional: see keys.go.
+	Key         ed25519.PrivateKey
+	Keys        map[string]PublicKey
+	KeepKeys    func(map[string]PublicKey) error
+	KeySuffices bool
+
 	Rules topology.Rules
 	// DefaultTimeout says that nobody has set the election timeout of the Rules, so that a cluster's higher one replaces it.
 	DefaultTimeout bool
@@ -101,6 +110,7 @@ type Node struct {
 	groups    *group.Node
 	messages  messages
 	contacts  contacts
+	keys      keys
 	meta      meta
 	freshness freshness
 	links     links
@@ -130,13 +140,15 @@ func New(o Options) *Node {
 	n.links.report.Store(new(topology.Links))
 	n.network = peer.New(peer.Options{
 		ID: n.id, Cluster: o.Cluster, Password: o.Password, Dial: n.dial, Handle: n.handle, Logger: o.Logger,
-		PreviousPassword: o.PreviousPassword, PasswordOptional: o.PasswordOptional, LockFor: n.lockFor,
+		PreviousPassword: o.PreviousPassword, PasswordOptional: o.PasswordOptional, Lock: n.lock, Key: o.Key, KeyOf: n.keyOf,
 		Misdirected: func() { n.quietRounds.Store(0) }, Refused: n.noteRefusedCaller,
 	})
 	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
 	n.contacts.byID, n.messages.handlers, n.meta.node = map[string]*contact{}, map[string]Handler{}, n
 	n.offered.Store(o.Known)
 	n.recallClientCards()
+	n.keys.byID, n.keys.kept = map[string]PublicKey{}, o.Keys
+	maps.Copy(n.keys.byID, o.Keys)
 	n.waiting.Store(new("looking for other nodes"))
 	Answer(n, "hello", n.answerHello)
 	Answer(n, "join", n.answerJoin)

@@ -161,6 +161,7 @@ func (n *Node) Status() *topology.Status {
 		return s
 	}
 	s.Topology, s.Leaders = new(*t), make([]string, len(t.Groups))
+	s.Topology.ID = topology.Hex(t.ID) // other sites know the cluster by its ID, so clients must not learn that
 	s.Topology.Shared, s.Rivals, s.LevelHeld = nil, n.recentRivals(), t.LevelHeld()
 	for number := range t.Groups {
 		if id := n.leaderOf(t, number); t.Node(id) != nil {

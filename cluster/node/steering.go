@@ -49,6 +49,7 @@ func (n *Node) steer() {
 			n.noteTimeouts(t)
 			n.reviewLinks(t)
 			clientCards = n.keepClientCards(t, clientCards)
+			n.keepKeys(t)
 		}
 		if !calm || !wasCalm { // a node may be gone, or a replica about to be ready
 			n.tellAll()

@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"cmp"
+	"crypto/ed25519"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -10,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 )
 
@@ -17,8 +20,8 @@ import (
 //
 //	caller   versions, cluster, its ID, the ID that it wants if any, a nonce
 //	callee   the same of its own                                         or a refusal
-//	caller   its proof of the password
-//	callee   its proof                                                   or a refusal
+//	caller   its proof of the password, and its signature
+//	callee   the same of its own                                         or a refusal
 //
 // The password is never sent, and a stranger who calls gets nothing to guess it from.
 //
@@ -32,11 +35,12 @@ type note struct {
 	To      string `json:"to,omitempty"`
 	Nonce   string `json:"nonce,omitempty"`
 	// Instance is that of Options. The first release neither sends nor reads it, so the proofs do not cover it.
+	// The last notes repeat it, since a locked port leaves it out of its greeting.
 	Instance string `json:"instance,omitempty"`
-	// PasswordOptional is that of Options.
-	PasswordOptional bool   `json:"password_optional,omitempty"`
-	Proof            []byte `json:"proof,omitempty"`
-	Refusal          string `json:"refusal,omitempty"`
+	Proof    []byte `json:"proof,omitempty"`
+	// Signature is by the Key of Options, of what the Proof covers.
+	Signature []byte `json:"signature,omitempty"`
+	Refusal   string `json:"refusal,omitempty"`
 }
 
 const (
@@ -49,17 +53,14 @@ const (
 
 var (
 	errStranger = errors.New("the other end is no node of a HyperKV cluster: check the port, and that both or neither use TLS")
-	// The text of errPassword is part of the protocol: a caller recognises the refusal by it.
+	// The text of errPassword is part of the protocol: callers recognise the refusal by it.
 	errPassword = errors.New("the nodes have different passwords")
 	// The text of errOneSidedTLS is part of the protocol too. It names no node, because it is sent without TLS.
 	errOneSidedTLS = errors.New("only one of the two uses TLS: check that both or neither use TLS")
 )
 
 func (n *Network) greeting(to string) note {
-	return note{
-		Oldest: version, Newest: version, Cluster: n.o.Cluster, From: n.o.ID, To: to, Nonce: rand.Text(),
-		Instance: n.o.Instance, PasswordOptional: n.o.PasswordOptional,
-	}
+	return note{Oldest: version, Newest: version, Cluster: n.o.Cluster, From: n.o.ID, To: to, Nonce: rand.Text(), Instance: n.o.Instance}
 }
 
 // check says what is wrong with another node's greeting; anybody says that the caller takes whoever answers.
@@ -80,15 +81,28 @@ func (n *Network) check(g note, anybody bool) error {
 	return nil
 }
 
-// proof is good for one end of one connection.
-func proof(password, end string, caller, callee note) []byte {
+// transcript is what one end of one connection proves and signs.
+func transcript(end string, caller, callee note) []byte {
+	return fmt.Appendf(nil, "%x", []string{end, caller.Cluster, caller.From, caller.To, caller.Nonce, callee.Nonce})
+}
+
+func proof(password string, transcript []byte) []byte {
 	mac := hmac.New(sha256.New, []byte(password))
-	_, _ = fmt.Fprintf(mac, "%x", []string{end, caller.Cluster, caller.From, caller.To, caller.Nonce, callee.Nonce})
+	mac.Write(transcript)
 	return mac.Sum(nil)
 }
 
-// passwords are those that the node accepts, the current one first.
-func (n *Network) passwords() []string {
+// credentials are the last note of either end.
+func (n *Network) credentials(password string, transcript []byte) note {
+	last := note{Proof: proof(password, transcript), Instance: n.o.Instance}
+	if n.o.Key != nil {
+		last.Signature = ed25519.Sign(n.o.Key, transcript)
+	}
+	return last
+}
+
+// passwords are those that the node accepts and tries, the current one first. The lock may be nil.
+func (n *Network) passwords(lock *Lock) []string {
 	all := []string{n.o.Password}
 	if n.o.PreviousPassword != "" && n.o.PreviousPassword != n.o.Password {
 		all = append(all, n.o.PreviousPassword)
@@ -96,12 +110,16 @@ func (n *Network) passwords() []string {
 	if n.o.PasswordOptional && n.o.Password != "" {
 		all = append(all, "")
 	}
+	if lock != nil && lock.Password != "" && !slices.Contains(all, lock.Password) {
+		all = append(all, lock.Password)
+	}
 	return all
 }
 
 // dialCallee returns a connection on which the caller's part is done. It dials once for each password that it tries.
 func (n *Network) dialCallee(dial func() (net.Conn, error), to string) (conn net.Conn, callee Identity, err error) {
-	for _, password := range n.passwords() {
+	var first error
+	for _, password := range n.passwords(n.lock()) {
 		if conn, err = dial(); isOneSidedTLS(err) {
 			return nil, Identity{}, errOneSidedTLS
 		} else if err != nil {
@@ -110,11 +128,12 @@ func (n *Network) dialCallee(dial func() (net.Conn, error), to string) (conn net
 		if callee, err = n.introduce(conn, to, password); err == nil {
 			return conn, callee, nil
 		}
-		if _ = conn.Close(); !errors.Is(err, errPassword) {
+		if _ = conn.Close(); !isUnproved(err) {
 			break
 		}
+		first = cmp.Or(first, err)
 	}
-	return nil, Identity{}, err
+	return nil, Identity{}, cmp.Or(first, err)
 }
 
 // introduce is the caller's part.
@@ -128,12 +147,16 @@ func (n *Network) introduce(conn net.Conn, to, password string) (Identity, error
 	if err != nil {
 		return Identity{}, err
 	}
-	last, err := exchange(conn, note{Proof: proof(password, "caller", caller, callee)})
-	if err != nil {
+	last, err := exchange(conn, n.credentials(password, transcript("caller", caller, callee)))
+	if err != nil && last.Refusal != "" {
+		return Identity{}, unprovedError{err}
+	} else if err != nil {
 		return Identity{}, err
 	}
-	if !hmac.Equal(last.Proof, proof(password, "callee", caller, callee)) {
-		return Identity{}, errPassword
+	callee.Instance = cmp.Or(callee.Instance, last.Instance)
+	t, theirs := n.termsFor(callee), transcript("callee", caller, callee)
+	if proved := slices.Contains(t.passwords, password) && hmac.Equal(last.Proof, proof(password, theirs)); !proved && !t.signedBy(last, theirs) {
+		return Identity{}, unprovedError{t.refusal}
 	}
 	return Identity{callee.From, callee.Instance}, conn.SetDeadline(time.Time{})
 }
@@ -151,22 +174,25 @@ func (n *Network) admit(conn net.Conn) (Identity, error) {
 	if caller.Cluster == n.o.Cluster && caller.To != "" && caller.To != n.o.ID && n.o.Misdirected != nil {
 		n.o.Misdirected()
 	}
-	seen, passwords, refusal := n.towards(caller)
-	if err := seen.check(caller, caller.To == ""); err != nil {
+	if err := n.check(caller, caller.To == ""); err != nil {
 		return Identity{}, n.refuse(conn, caller, err)
 	}
-	callee := seen.greeting(caller.From)
+	t, callee := n.termsFor(caller), n.greeting(caller.From)
+	if t.locked {
+		callee.Instance = ""
+	}
 	last, err := exchange(conn, callee)
 	if err != nil {
 		return Identity{}, err
 	}
-	for _, password := range passwords {
-		if hmac.Equal(last.Proof, proof(password, "caller", caller, callee)) {
-			err = writeNote(conn, note{Proof: proof(password, "callee", caller, callee)})
-			return Identity{caller.From, caller.Instance}, errors.Join(err, conn.SetDeadline(time.Time{}))
-		}
+	theirs, password := transcript("caller", caller, callee), ""
+	if i := slices.IndexFunc(t.passwords, func(p string) bool { return hmac.Equal(last.Proof, proof(p, theirs)) }); i >= 0 {
+		password = t.passwords[i]
+	} else if !t.signedBy(last, theirs) {
+		return Identity{}, n.refuse(conn, caller, t.refusal)
 	}
-	return Identity{}, n.refuse(conn, caller, refusal)
+	err = writeNote(conn, n.credentials(password, transcript("callee", caller, callee)))
+	return Identity{caller.From, caller.Instance}, errors.Join(err, conn.SetDeadline(time.Time{}))
 }
 
 func (n *Network) refuse(conn net.Conn, caller note, why error) error {

@@ -3,6 +3,7 @@ package peer
 import (
 	"cmp"
 	"context"
+	"crypto/ed25519"
 	"fmt"
 	"log/slog"
 	"net"
@@ -17,8 +18,11 @@ type Options struct {
 	PreviousPassword string
 	// PasswordOptional does the same for no password at all.
 	PasswordOptional bool
-	// LockFor, if set, returns the Lock that a caller has to pass, or nil.
-	LockFor func(caller Identity) *Lock
+	// Lock, if set, returns the port's Lock at present, or nil.
+	Lock func() *Lock
+	// Key, if set, signs each handshake. KeyOf, if set, returns the key that admits a node in place of a password, or nil.
+	Key   ed25519.PrivateKey
+	KeyOf func(id string) ed25519.PublicKey
 	// Dial connects to where a node is at present.
 	Dial func(ctx context.Context, id string) (net.Conn, error)
 	// Handle answers a request, whose bytes it may keep. Many run at once; ctx ends with the connection.

@@ -1,40 +1,54 @@
 package peer
 
-import "errors"
+import (
+	"crypto/ed25519"
+	"errors"
+	"slices"
+)
 
-// A Lock keeps newcomers out of a port that has no password, once clients need one. Callers that are known go on as before.
-//
-// A known caller proves nothing but its ID or Instance. So a locked port tells neither of its own to a newcomer.
+// A Lock keeps newcomers out of a port that has no password, once clients need one. It holds in both directions, since a callee
+// can change the caller's data too. Peers that are known go on as before; they are told apart by their key pairs or by their Instance.
+// So a locked port does not tell its Instance to a newcomer that calls.
 type Lock struct {
-	// Password, if set, admits a newcomer that proves it and that also accepts calls without a password.
+	// Knows reports whether the other end needs neither a password nor a key.
+	Knows func(other Identity) bool
+	// Password, if set, is one more password of the port.
 	Password string
 	// Refusal says what a newcomer needs.
 	Refusal string
 }
 
-// hiddenID is what a newcomer is told for the ID of a locked port.
-const hiddenID = "(locked)"
+// terms say how the other end of a connection is admitted.
+type terms struct {
+	passwords []string // the current one first
+	// key, if set, admits the other end by its signature, whichever password it has.
+	key     ed25519.PublicKey
+	refusal error
+	locked  bool
+}
 
-// towards returns the network as a caller sees it, with the passwords that admit the caller, and the error for any other.
-func (n *Network) towards(caller note) (seen *Network, passwords []string, refusal error) {
-	var lock *Lock
-	if n.o.LockFor != nil {
-		lock = n.o.LockFor(Identity{caller.From, caller.Instance})
+// termsFor takes the other end's greeting.
+func (n *Network) termsFor(other note) terms {
+	lock := n.lock()
+	t := terms{passwords: n.passwords(lock), refusal: errPassword}
+	if n.o.KeyOf != nil {
+		t.key = n.o.KeyOf(other.From)
 	}
-	if lock == nil {
-		return n, n.passwords(), errPassword
+	if lock != nil && !lock.Knows(Identity{other.From, other.Instance}) {
+		t.passwords = slices.DeleteFunc(t.passwords, func(password string) bool { return password == "" })
+		t.refusal, t.locked = errors.New(lock.Refusal), true
 	}
-	seen = &Network{o: n.o}
-	if seen.o.Instance = ""; caller.To != n.o.ID {
-		seen.o.ID = hiddenID
+	return t
+}
+
+func (n *Network) lock() *Lock {
+	if n.o.Lock == nil {
+		return nil
 	}
-	for _, password := range n.passwords() {
-		if password != "" {
-			passwords = append(passwords, password)
-		}
-	}
-	if lock.Password != "" && caller.PasswordOptional {
-		passwords = append(passwords, lock.Password)
-	}
-	return seen, passwords, errors.New(lock.Refusal)
+	return n.o.Lock()
+}
+
+// signedBy reports whether the other end has signed a transcript with the key of the terms.
+func (t terms) signedBy(last note, transcript []byte) bool {
+	return len(t.key) == ed25519.PublicKeySize && ed25519.Verify(t.key, transcript, last.Signature)
 }

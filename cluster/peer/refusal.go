@@ -17,10 +17,17 @@ type refusalError string
 
 func (e refusalError) Error() string { return string(e) }
 
+// An unprovedError says that the greetings were in order, but that one end has not accepted the other's proof.
+type unprovedError struct{ error }
+
+func (e unprovedError) Unwrap() error { return e.error }
+
+func isUnproved(err error) bool { return errors.As(err, new(unprovedError)) }
+
 // IsMisdirected reports whether the error of a Call says that another node has the address of the one that was called.
 func IsMisdirected(err error, to string) bool {
 	refusal, refused := errors.AsType[refusalError](err)
-	return refused && (strings.Contains(string(refusal), misdirectedText) || !strings.Contains(string(refusal), strconv.Quote(to)))
+	return refused && !isUnproved(err) && (strings.Contains(string(refusal), misdirectedText) || !strings.Contains(string(refusal), strconv.Quote(to)))
 }
 
 // IsMismatch reports whether the error of a Call says that the called node runs, but that the two nodes do not accept each
@@ -29,7 +36,7 @@ func IsMismatch(err error, to string) bool {
 	if op, is := errors.AsType[*net.OpError](err); is && op.Op == "remote error" { // an alert of TLS
 		return true
 	}
-	return errors.Is(err, errPassword) || isOneSidedTLS(err) || errors.As(err, new(*tls.CertificateVerificationError)) ||
+	return isUnproved(err) || isOneSidedTLS(err) || errors.As(err, new(*tls.CertificateVerificationError)) ||
 		errors.As(err, new(refusalError)) && !IsMisdirected(err, to)
 }
 

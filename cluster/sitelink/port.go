@@ -18,8 +18,8 @@ type Options struct {
 	Password string
 	// PreviousPassword, if set, is accepted too, and is tried with a site that refuses the Password.
 	PreviousPassword string
-	// LocksOut, if set, reports whether the other end, with an Instance, is refused because there is no Password; see peer.Lock.
-	LocksOut func(instance string) bool
+	// Lock is that of peer.Options.
+	Lock func() *Lock
 	// ClientTLS and ServerTLS are how it is spoken at present; nil for not at all.
 	ClientTLS, ServerTLS func() *tls.Config
 	// Source, if set, is the local address of new connections.
@@ -30,27 +30,24 @@ type Options struct {
 	Instance func() string
 }
 
+// Lock and Identity are those of the handshake.
+type (
+	Lock     = peer.Lock
+	Identity = peer.Identity
+)
+
 // protocol stands where nodes have the name of their cluster, so that neither takes the other's port for its own.
 const protocol = "sites, version 1"
 
 const idPrefix = "site "
 
 func (o *Options) peer() peer.Options {
-	options := peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password, PreviousPassword: o.PreviousPassword, LockFor: o.lockFor}
+	options := peer.Options{ID: idPrefix + strconv.Itoa(o.Site), Cluster: protocol, Password: o.Password, PreviousPassword: o.PreviousPassword, Lock: o.Lock}
 	if o.Instance != nil {
 		options.Instance = o.Instance()
 	}
 	return options
 }
-
-func (o *Options) lockFor(caller peer.Identity) *peer.Lock {
-	if o.LocksOut == nil || !o.LocksOut(caller.Instance) {
-		return nil
-	}
-	return &peer.Lock{Refusal: errLocked.Error()}
-}
-
-var errLocked = errors.New("the clients of one of the two sites need a password, so a new link needs one too: give all sites a site_password")
 
 // Dial connects to a site at an address.
 func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, error) {
@@ -75,10 +72,6 @@ func (o *Options) Dial(ctx context.Context, site int, address string) (*Conn, er
 	}, o.peer(), idPrefix+strconv.Itoa(site))
 	if stopWatching(); dialErr != nil {
 		return nil, dialErr
-	}
-	if err == nil && o.lockFor(callee) != nil { // the callee would write into this site
-		_ = raw.Close()
-		err = errLocked
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", address, inOurWords(err))

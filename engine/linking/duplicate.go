@@ -16,9 +16,11 @@ import (
 // acknowledgements. But changes are fetched only from the address in site_peers, so the writes of the other server
 // would reach nobody. Therefore each end of a connection names its instance in the handshake:
 //
-//	a single server   "server " and its run ID, which is new at each start
+//	a single server   "server " and a random text, which is new at each start
 //	a cluster         "cluster " and its ID, the same on all nodes; after a recovery also recoveryMark and the epoch of that
 //	""                the first release, or a node that has not joined its cluster yet
+//
+// A port without a password knows its peers by their instances, so no client is shown one.
 //
 // A caller is a duplicate if another instance answers now at the site's addresses. While nobody answers there, the
 // caller is let in, since a link may work in one direction only; it is disconnected when another instance answers.
@@ -44,9 +46,9 @@ func instancesDiffer(a, b string) bool {
 	return a != b && (a != "" && b != "" || strings.HasPrefix(a+b, serverInstance))
 }
 
-func (s *Site) instance(o Options) string {
+func instance(o Options, run string) string {
 	if o.ClusterID == nil {
-		return serverInstance + s.engine.RunID()
+		return serverInstance + run
 	}
 	if id := o.ClusterID(); id != "" {
 		return clusterInstance + id

@@ -3,6 +3,7 @@ package linking
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -79,8 +80,9 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	if s.links.PreviousPassword = p.String("site_password_previous"); s.links.PreviousPassword != "" {
 		s.log.Warn("site_password_previous is accepted too: remove it once all sites have the new site_password")
 	}
-	s.links.Source, s.links.LocksOut = p.SourceAddress, s.locksOut
-	s.links.Instance = func() string { return s.instance(o) }
+	s.links.Source, s.links.Lock = p.SourceAddress, s.lock
+	run := rand.Text()
+	s.links.Instance = func() string { return instance(o, run) }
 	if p.Bool("site_tls") {
 		s.links.ClientTLS, s.links.ServerTLS = o.ClientTLS, o.ServerTLS
 	}
@@ -142,10 +144,16 @@ func (s *Site) guard(h config.ListenHost) error {
 	return nil
 }
 
-// locksOut is sitelink.Options.LocksOut. Once clients need a password, a port without one admits only the servers that it has had as
-// peers. A server that restarts is a newcomer.
-func (s *Site) locksOut(instance string) bool {
-	return s.engine.Accounts.BypassedBy(config.SitePort) && !s.peers.hasAdmitted(instance)
+// lock is sitelink.Options.Lock. Once clients need a password, a port without one admits the servers that it has had as
+// peers, and those that have the clients' password. A server that restarts is a newcomer.
+func (s *Site) lock() *sitelink.Lock {
+	if !s.engine.Accounts.BypassedBy(config.SitePort) {
+		return nil
+	}
+	return &sitelink.Lock{
+		Knows: func(other sitelink.Identity) bool { return s.peers.hasAdmitted(other.Instance) }, Password: s.engine.Accounts.FullAccessPassword(),
+		Refusal: "the clients of one of the two sites need a password, so a new link needs one too: give all sites a site_password",
+	}
 }
 
 // greetingMax is how many connections may be in their handshake. Further ones wait in the backlog of the port.

@@ -51,6 +51,7 @@ type files struct {
 	disk     *fileguard.Guard
 	lost     atomic.Pointer[error] // about a file that another program has taken; nil as a rule
 	identity identity
+	keys     nodeKeys           // at the start
 	known    *topology.Topology // at the start; nil for none
 	brings   bool               // the data directory has the files of a single server, too
 	redis    *redisfiles.Source // what the node brings instead; nil as a rule
@@ -94,6 +95,9 @@ func openFiles(c *config.Config, snapshotBytes int64, log *slog.Logger) (f *file
 	}
 	if err == nil {
 		err = f.findRedisFiles(c, log)
+	}
+	if err == nil {
+		err = f.openKeys()
 	}
 	if err == nil {
 		err = f.claim.GuardFolders(c.DataDir)

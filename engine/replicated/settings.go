@@ -2,6 +2,7 @@ package replicated
 
 import (
 	"cmp"
+	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"math"
@@ -28,6 +29,8 @@ func (d *Dataset) nodeOptions(card topology.Card) node.Options {
 	return node.Options{
 		Self: topology.Node{ID: d.files.identity.id(), Card: card, Brings: d.files.brings}, Cluster: c.ClusterName, Password: d.password(),
 		PreviousPassword: p.String("cluster_password_previous"), PasswordOptional: passwordOptional, Lock: d.lock,
+		Key: ed25519.NewKeyFromSeed(d.files.keys.Seed[:]), Keys: d.files.keys.Others, KeepKeys: d.files.keepKeys,
+		KeySuffices: passwordOptional || p.String("cluster_password") == "",
 		Rules: topology.Rules{
 			Shards: int(p.Int("cluster_shards")), Replicas: c.ReplicationFactor, CrossSlot: p.Bool("cluster_allow_cross_slot"),
 			Databases: c.Databases, ElectionMillis: p.Duration("cluster_election_timeout").Milliseconds(),

@@ -72,7 +72,7 @@ func (d *Dataset) lock() *peer.Lock {
 	case d.password() != "":
 		lock.Refusal += "give it the cluster_password"
 	case lock.Password != "":
-		lock.Refusal += `start it with the clients' password in cluster_password, and with cluster_securing set to "password"`
+		lock.Refusal += "start it with the clients' password in auth_password"
 	default:
 		lock.Refusal += "give all nodes a cluster_password, by way of cluster_securing"
 	}

@@ -92,7 +92,7 @@ func (c *Config) Securing() (password, tls bool) {
 
 // Warning is what is said of a port that TakesAnybody on a server with users.
 func (p PeerPort) Warning() string {
-	return p.port + " is a way around the users: it admits no new peer, but cannot tell a known one from an impostor"
+	return p.port + " has no password, although clients need one: it trusts every peer that has come before"
 }
 
 // Remedy goes with the Warning.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -35,12 +37,12 @@ func TestLockedClusterAdmitsOnlyNodesWithASecret(t *testing.T) {
 			tell(t, 2, "--replication-factor 2 --cluster-shards 1", func(s story) {
 				admin := s.client(a)
 				admin.expect("SET k private;"+lock, "OK; OK")
-				s.logs(a, "cluster_port is a way around the users")
+				s.logs(a, "cluster_port has no password, although clients need one")
 				s.Kill(t, b)
 				s.Start(t, b)
 				s.client(b).awaits("AUTH new;GET k", "OK; private")
 
-				for _, flags := range []string{"", "--requirepass new", "--cluster-password wrong --cluster-securing password"} {
+				for _, flags := range []string{"", "--requirepass wrong", "--cluster-password wrong --cluster-securing password"} {
 					s.Start(t, c, strings.Fields(flags)...)
 					s.logs(c, "so a new node needs one too")
 					s.Kill(t, c)
@@ -49,9 +51,51 @@ func TestLockedClusterAdmitsOnlyNodesWithASecret(t *testing.T) {
 					t.Fatal(nodes)
 				}
 				admin.expect("CONFIG SET requirepass newer", "OK")
-				s.Start(t, c, "--cluster-password", "newer", "--cluster-securing", "password")
+				s.Start(t, c, "--requirepass", "newer")
 				s.client(c).awaits("AUTH newer;GET k", "OK; private")
 			})
+		})
+	}
+}
+
+// The operator sets a password, changes it, and each time restarts a node with it.
+func TestNodesStayTogetherWhateverTheClientsPassword(t *testing.T) {
+	tell(t, 2, "--replication-factor 2 --cluster-shards 1", func(s story) {
+		s.client(a).expect("SET k private", "OK")
+		s.awaitKeys(a, b)
+		s.client(a).expect("CONFIG SET requirepass first", "OK")
+		s.Kill(t, b)
+		s.Start(t, b, "--requirepass", "first")
+		s.client(b).awaits("AUTH first;CONFIG SET requirepass second", "OK; OK")
+		s.Kill(t, a)
+		s.Start(t, a, "--requirepass", "second")
+		s.client(a).awaits("AUTH second;SET k later", "OK; OK")
+	})
+}
+
+// Clients can read a node's ID. Here a node has a member's ID and address, but not its key.
+func TestLockedClusterTakesNoIDForAProof(t *testing.T) {
+	tell(t, 2, "--replication-factor 2 --cluster-shards 1", func(s story) {
+		s.awaitKeys(a, b)
+		s.client(a).awaits("ACL SETUSER default resetpass >new", "OK")
+		s.client(b).awaits("AUTH new;PING", "OK; PONG")
+		s.Kill(t, b)
+		if err := os.Remove(s.keysFile(b)); err != nil {
+			t.Fatal(err)
+		}
+		s.Start(t, b)
+		s.logs(a, "so a new node needs one too")
+		s.client(a).awaits("AUTH new;CLUSTER STATUS", "OK; …needs one too…mismatched…")
+	})
+}
+
+func (s story) keysFile(node int) string { return filepath.Join(s.Dir(node), "cluster", "node-keys.json") }
+
+func (s story) awaitKeys(nodes ...int) {
+	for _, node := range nodes {
+		testkit.Eventually(s, "the other node's key on disk", func() bool {
+			text, _ := os.ReadFile(s.keysFile(node))
+			return strings.Contains(string(text), "others")
 		})
 	}
 }

@@ -31,6 +31,19 @@ func TestLockedSiteAdmitsNoNewSite(t *testing.T) {
 	testkit.Expect(t, all[0], `"1"`, "GET", "first")
 }
 
+// One site runs on with the password that CONFIG SET gave it. The other restarts with it.
+func TestLockedSiteAdmitsAPeerWithTheClientsPassword(t *testing.T) {
+	all := newSites(t, 2)
+	all[0].start()
+	all[0].do("SET first 1", "CONFIG SET requirepass secret")
+	all[1].server = testkit.StartBinary(t, all[1].flags("--requirepass", "secret")...)
+	all[1].Conn = testkit.Connect(t, all[1].server)
+	all[1].do("AUTH secret")
+	all[1].await("OK", "SET", "second", "1")
+	all[1].await("1", "GET", "first")
+	all[0].await("1", "GET", "second")
+}
+
 func TestSiteWithUsersNeedsASitePassword(t *testing.T) {
 	s := newSites(t, 2)[0]
 	out, code := systemtest.Run(t, append([]string{"serve"}, s.flags("--port", "0", "--unixsocket", t.TempDir()+"/s", "--users", "user default on >secret ~* +@all")...)...)
