@@ -61,10 +61,10 @@ func (n *Node) keepKeys(t *topology.Topology) {
 }
 
 // lock is peer.Options.Lock. Nodes without a cluster take each other's calls, so that they can bootstrap one. A member that has
-// never shown a key has only its ID to show.
+// never shown a key has only its ID to show. Before Start the node does not know its users, and only asks questions.
 func (n *Node) lock() *peer.Lock {
 	t := n.offered.Load()
-	if n.o.Lock == nil || t == nil {
+	if n.o.Lock == nil || t == nil || n.host == nil {
 		return nil
 	}
 	lock := n.o.Lock()

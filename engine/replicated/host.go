@@ -9,6 +9,7 @@ import (
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
+	"hyperkv/internal/accounts"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
@@ -144,12 +145,18 @@ func (d *Dataset) usage() (u topology.Usage) {
 	shards := d.engine.Shards
 	hosted := shards.Hosted.Load()
 	dataBytes, limited := shards.UsedByShare()
+	if !limited {
+		u.Backend = d.backendUsage()
+	}
 	if hosted == 0 {
 		return u
 	}
 	hosted = min(hosted, shards.Hosted.Load()) // if a topology has come in between, too much is safer than too little
 	u.KeyspaceBytes = int64(float64(dataBytes) * float64(slot.Count*len(d.states[0].shards)) / float64(hosted))
 	if !limited {
+		if d.o.Params.String("maxmemory-policy") != "noeviction" {
+			u.EvictablePercent = d.evictablePercent()
+		}
 		return u
 	}
 	u.ByBytes = true
@@ -157,6 +164,15 @@ func (d *Dataset) usage() (u topology.Usage) {
 		u.LimitBytes = d.o.Params.Int("maxmemory")
 	} else {
 		u.EvictablePercent = d.evictablePercent()
+	}
+	return u
+}
+
+func (d *Dataset) backendUsage() topology.BackendUsage {
+	b := d.engine.Shards.Balances()
+	u := topology.BackendUsage{MaxMemory: d.engine.MaxMemory(), KeyBytes: b[accounts.Keys] + b[accounts.Indexes] + b[accounts.Metadata]}
+	for _, s := range d.engine.Shards.Shards {
+		u.DataBytes += s.DataBytes()
 	}
 	return u
 }

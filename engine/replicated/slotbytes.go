@@ -43,7 +43,10 @@ func (d *Dataset) answerSlotBytes(ctx context.Context, q slotBytesQuestion) (byt
 		if db == nil {
 			db = maps.Collect(s.shards[0].AllDatabases)[database]
 		}
-		bytes += int64(db.Find(shard.Hash(key), key).MemoryBytes())
+		e := db.Find(shard.Hash(key), key)
+		if bytes += int64(e.MemoryBytes()); e.IsStub() { // as in Shard.DataBytes
+			bytes += int64(e.ValueBytes())
+		}
 	}, func() error {
 		db = nil
 		return ctx.Err()

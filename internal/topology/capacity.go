@@ -19,6 +19,7 @@ import (
 //   - an operator has forced the change, or has asked it of a cache: see Topology.ForcedSlots.
 //
 // That goes by slots. Shards may be unevenly full, so skew.go goes by their own sizes where those are known.
+// A node with a storage backend needs memory only for the keys, so its limit is the data whose keys would fill that memory.
 // Later growth is not foreseen, and nor is the disk of a storage backend.
 
 const (
@@ -28,7 +29,7 @@ const (
 	repairPercentMax = 90
 )
 
-// Usage is what a node reports of its memory. A node with a storage backend has no limit.
+// Usage is what a node reports of its memory.
 type Usage struct {
 	// KeyspaceBytes is what all slots would take if they were as full as those that the node leads.
 	KeyspaceBytes int64 `json:"keyspace_bytes,omitempty"`
@@ -40,6 +41,31 @@ type Usage struct {
 	EvictablePercent int64 `json:"evictable_percent,omitempty"`
 	// ByBytes says that the node lets its shards exceed their share while all nodes have room. Older versions do not.
 	ByBytes bool `json:"by_bytes,omitempty"`
+	// Backend is that of a node with a storage backend, which reports neither LimitBytes nor MaxBytes. Older versions report none.
+	Backend BackendUsage `json:"backend,omitzero"`
+}
+
+// BackendUsage is the memory of a node with a storage backend.
+type BackendUsage struct {
+	// MaxMemory is 0 without a limit.
+	MaxMemory int64 `json:"max_memory,omitempty"`
+	// DataBytes is the data of the node's replicas, and KeyBytes the part that cannot leave memory: keys, indexes and CRDT metadata.
+	DataBytes int64 `json:"data_bytes,omitempty"`
+	KeyBytes  int64 `json:"key_bytes,omitempty"`
+}
+
+// dataPerKeyByte is how much data there is for each byte that cannot leave memory, over all nodes with a backend; 0 if none has data.
+func (s *Status) dataPerKeyByte() float64 {
+	var data, keys int64
+	for _, r := range s.Reports {
+		if r.Reachable {
+			data, keys = data+r.Usage.Backend.DataBytes, keys+r.Usage.Backend.KeyBytes
+		}
+	}
+	if keys == 0 {
+		return 0
+	}
+	return max(float64(data)/float64(keys), 1)
 }
 
 // A capacity is what the reports of the nodes in reach say about memory. The zero capacity has no limits. Immutable.
@@ -66,6 +92,14 @@ type limit struct {
 // dataBytes is how much data fills the node.
 func (l limit) dataBytes() int64 { return max(l.LimitBytes-l.OverheadBytes, 0) }
 
+// size compares the memory of nodes with and without a backend. It is 0 for the zero limit.
+func (l limit) size() int64 {
+	if l.Backend.MaxMemory > 0 {
+		return l.LimitBytes
+	}
+	return l.maxMemory
+}
+
 // maxMemoryFor is the max_memory with which a repair may fill the node with so much data, in whole MiB.
 func (l limit) maxMemoryFor(dataBytes int64) int64 {
 	needed := (float64(dataBytes)*100/repairPercentMax + float64(l.OverheadBytes)) * float64(l.maxMemory) / float64(max(l.LimitBytes, 1))
@@ -75,12 +109,16 @@ func (l limit) maxMemoryFor(dataBytes int64) int64 {
 func (s *Status) capacity() capacity {
 	t := s.Topology
 	c, measured := capacity{limits: map[string]limit{}}, map[int]bool{}
+	dataPerKeyByte := s.dataPerKeyByte()
 	for _, n := range t.Nodes {
 		r := s.Reports[n.ID]
 		if !r.Reachable {
 			continue
 		}
 		usage, current := t.usageIn(&r)
+		if most := usage.Backend.MaxMemory; most > 0 && dataPerKeyByte > 0 {
+			usage.LimitBytes, usage.ByBytes, r.MaxBytes = int64(float64(most)*dataPerKeyByte), true, most
+		}
 		if r.MaxBytes > 0 {
 			c.limits[n.ID] = limit{usage, n.ID, r.MaxBytes}
 			c.byShare = c.byShare || !usage.ByBytes || len(r.ShardBytes) == 0
@@ -139,13 +177,13 @@ type room struct {
 	capacity
 	fullest, forced int // slots
 	rounding        int // by how many slots two nodes with equally many even shards may differ
-	// tightest is the limit with the least space for data among the nodes that hold data, and leastMaxMemory their lowest max_memory.
-	tightest       limit
-	leastMaxMemory int64
+	// tightest is the limit with the least space for data among the nodes that hold data, and leastSize their lowest limit.size.
+	tightest  limit
+	leastSize int64
 }
 
 func (c capacity) under(t *Topology) room {
-	r := room{capacity: c, forced: t.ForcedSlots, rounding: t.Meta(), leastMaxMemory: math.MaxInt64}
+	r := room{capacity: c, forced: t.ForcedSlots, rounding: t.Meta(), leastSize: math.MaxInt64}
 	if len(c.limits) == 0 {
 		return r
 	}
@@ -154,7 +192,7 @@ func (c capacity) under(t *Topology) room {
 	}
 	for _, n := range t.Nodes {
 		if l, limited := c.limits[n.ID]; limited && t.heldBy(n.ID) > 0 {
-			r.tightest, r.leastMaxMemory = r.tightestWith(n.ID), min(r.leastMaxMemory, l.maxMemory)
+			r.tightest, r.leastSize = r.tightestWith(n.ID), min(r.leastSize, l.size())
 		}
 	}
 	return r
@@ -182,7 +220,7 @@ func (r *room) takes(t *Topology, id string, more, percent int) bool {
 		return true
 	}
 	slots := t.heldBy(id) + more
-	return slots <= r.forced || slots <= r.fullest+r.rounding && cmp.Or(r.limits[id].maxMemory, math.MaxInt64) >= r.leastMaxMemory ||
+	return slots <= r.forced || slots <= r.fullest+r.rounding && cmp.Or(r.limits[id].size(), math.MaxInt64) >= r.leastSize ||
 		r.unknown == "" && r.bytesAt(slots) <= l.dataBytes()/100*int64(percent)
 }
 

@@ -76,7 +76,9 @@ func (p placement) waitAt(id string, more, group int, what string) Wait {
 	}
 	l, needed := p.room.tightestWith(id), max(p.room.bytesAt(p.heldBy(id)+more), p.room.bytesWith(p.Topology, id, group))
 	memory := quantity.Bytes(l.maxMemory)
-	if l.dataBytes() < l.maxMemory {
+	if l.Backend.MaxMemory > 0 {
+		memory += ", which holds the keys of " + quantity.Bytes(l.dataBytes())
+	} else if l.dataBytes() < l.maxMemory {
 		memory += ", of which " + quantity.Bytes(l.dataBytes()) + " is left for data"
 	}
 	why := fmt.Sprintf("node %s would hold about %s of data, which is over %d%% of the max_memory of node %s (%s)",

@@ -183,3 +183,27 @@ func TestNodeWithoutABackendGetsNoCopiesThatItCannotHold(t *testing.T) {
 		reader.expect(fmt.Sprint("EXISTS key", i), "1")
 	}
 }
+
+// The keys take about 22 MB of memory, and their values 60 MB more.
+func TestNodeWithABackendGetsOnlyCopiesWhoseKeysItCanHold(t *testing.T) {
+	t.Parallel()
+	s := story{t, testkit.NewCluster(t, 1, "--cluster-election-timeout", "1500", "--replication-factor", "1", "--cluster-shards", "1", "--storage-backend", "lmdb")}
+	s.Start(t, a, "--max-memory", "64mb")
+	s.Settle(t)
+	s.client(a).fill(strings.Repeat("k", 1000), 20_000, strings.Repeat("v", 3000))
+	s.Start(t, b, "--max-memory", "16mb")
+	s.client(a).awaits("CLUSTER INFO", "…cluster_known_nodes:2…")
+	testkit.Eventually(t, "the refusal of a second copy", func() bool {
+		out, code := s.tool(a, "set replication-factor 2")
+		if code == 0 {
+			t.Fatal(out)
+		}
+		return strings.Contains(out, "(16 MiB, which holds the keys of")
+	})
+	s.Kill(t, b)
+	s.Start(t, b, "--max-memory", "48mb")
+	testkit.Eventually(t, "the second copy", func() bool {
+		_, code := s.tool(a, "set replication-factor 2")
+		return code == 0
+	})
+}
