@@ -209,14 +209,15 @@ func lineOf(u *users.User) string { return strings.TrimPrefix(u.String(), "user 
 // were.
 func (a *Accounts) Remove(names []string, by *Session) int {
 	deleted := a.Delete(names...)
-	a.disconnect(deleted, by)
+	a.dismiss(deleted, by)
 	a.engine.reviewUsers(deleted...)
 	a.note()
 	return len(deleted)
 }
 
-// disconnect ends the connections of clients whose users are gone.
-func (a *Accounts) disconnect(deleted []*users.Account, by *Session) {
+// dismiss ends the connections of clients whose users are gone, and the ownership of those users.
+func (a *Accounts) dismiss(deleted []*users.Account, by *Session) {
+	defer a.engine.endOwnership(deleted)
 	for _, account := range deleted {
 		for _, s := range a.engine.clients.of(account) {
 			if s == by || !s.cluster.killAfterSharedChange() {
@@ -282,7 +283,7 @@ func (a *Accounts) Load(by *Session) error {
 		}
 	}
 	deleted := a.Replace(all)
-	a.disconnect(deleted, by)
+	a.dismiss(deleted, by)
 	a.engine.reviewUsers(append(a.accounts(), deleted...)...)
 	a.revoke(by, nil, true)
 	a.warnOfPeerPorts()

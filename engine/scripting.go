@@ -21,6 +21,8 @@ type Scripting interface {
 	// Libraries are the sources by name, and RemoveLibrary removes one.
 	Libraries() map[string]string
 	RemoveLibrary(name string)
+	// Disown takes their libraries from some owners, and returns the names of those. The operator gets a library that has no other owner.
+	Disown(owners []string) (names []string)
 	// Source finds a script by its SHA1. Remember keeps one as EVAL does, unless it is known not to compile. It
 	// never takes long.
 	Source(sha []byte) (source string, known bool)

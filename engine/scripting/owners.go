@@ -20,6 +20,7 @@ import (
 //     take a name first and so read the operator's code.
 //   - A tenant that loads exactly the source of another's library becomes one more owner, and stops being one when it deletes the
 //     library. So several tenants can run one application, and an application can load a library that is stored without owners.
+//   - Ownership ends when the user is deleted. The library stays, since others may call its functions.
 //   - Only a sole owner changes the source, since a function runs with the rights of its caller.
 //
 // Outside the shelf, the owners are a comment in the last line of the source. So every file, replica, node and tool that carries a
@@ -60,7 +61,7 @@ func cutOwners(stored string) (source string, owners []string) {
 
 func sortedOwners(owners []string) []string {
 	slices.Sort(owners)
-	if owners = slices.Compact(owners); len(owners) == 1 && owners[0] == operatorOwner {
+	if owners = slices.Compact(owners); len(owners) == 0 || len(owners) == 1 && owners[0] == operatorOwner {
 		return nil
 	}
 	return owners
@@ -101,6 +102,25 @@ func ownerFor(s *engine.Session, command string) string {
 // seenBy returns the libraries of a tenant, or with "" all, by name.
 func (s *shelf) seenBy(owner string) []*library {
 	return slices.DeleteFunc(s.sorted(), func(l *library) bool { return owner != "" && !l.ownedBy(owner) })
+}
+
+// Disown implements engine.Scripting.
+func (k *keeper) Disown(owners []string) (names []string) {
+	s := &k.shelf
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	var leaving, coming []*library
+	for _, l := range s.libraries {
+		if others := l.ownersBut(owners...); len(others) < len(l.owners) {
+			leaving, coming, names = append(leaving, l), append(coming, l.withOwners(others)), append(names, l.name)
+		}
+	}
+	s.exchange(leaving, coming)
+	return names
+}
+
+func (l *library) ownersBut(some ...string) []string {
+	return slices.DeleteFunc(slices.Clone(l.owners), func(owner string) bool { return slices.Contains(some, owner) })
 }
 
 // ownedMachines run the libraries that have the same tenants for owners. What these libraries keep in their variables so takes
@@ -278,7 +298,7 @@ func (t *tenantChange) delete(name string) error {
 
 // giveUp deletes a library of the tenant, or leaves the library to its other owners.
 func (t *tenantChange) giveUp(l *library) {
-	if others := slices.DeleteFunc(slices.Clone(l.owners), func(owner string) bool { return owner == t.owner }); len(others) > 0 {
+	if others := l.ownersBut(t.owner); len(others) > 0 {
 		t.coming = append(t.coming, l.withOwners(others))
 	} else {
 		t.deleted = append(t.deleted, l)

@@ -153,4 +153,11 @@ func TestATenantOwnsItsLibraryOnEveryNode(t *testing.T) {
 	expect(shop, "OOM in a cluster", "FUNCTION", "LOAD", library("large", 0)+strings.Repeat(" ", 1<<20))
 	testkit.Must(t, shop, "FUNCTION", "DELETE", "cart")
 	testkit.AwaitReply(t, cluster.Dial(c), "(empty", "FUNCTION", "LIST", "LIBRARYNAME", "cart")
+
+	// A new user of the same name owns nothing.
+	testkit.Must(t, shop, "FUNCTION", "LOAD", library("orphan", 3))
+	testkit.Must(t, operator, "ACL", "DELUSER", "shop")
+	addShop(t, cluster, "")
+	expect(dialShop(t, cluster, a), "(empty", "FUNCTION", "LIST")
+	expect(dialShop(t, cluster, a), "(integer) 3", "FCALL", "orphan", "1", "k")
 }

@@ -40,7 +40,16 @@ func TestLibrariesKeepTheirOwners(t *testing.T) {
 		load(other, "gone")
 		systemtest.DoLines(t, other, "FUNCTION FLUSH", "FUNCTION FLUSH")
 		load(shop, "cart")
-		testkit.AwaitReply(t, testkit.Connect(t, replica), "cart", "FUNCTION", "LIST")
+		load(other, "both")
+		load(other, "orphan")
+		operator := testkit.Connect(t, s)
+		systemtest.DoLines(t, operator, "MULTI", "ACL DELUSER other", "EXEC")
+		check("after DELUSER", s)
+		replicaOperator, replicaOther := testkit.Connect(t, replica), login(replica, "other")
+		testkit.Eventually(t, "the replica's owners", func() bool {
+			return strings.Contains(testkit.Ask(t, replicaOperator, "FUNCTION", "LIST"), "orphan") &&
+				!strings.Contains(testkit.Ask(t, replicaOther, "FUNCTION", "LIST"), "library_name")
+		})
 		check("on a replica", replica)
 		replica.Kill()
 		s.Kill()
