@@ -52,6 +52,20 @@ func TestLoneNodeAndJoinersMakeOneCluster(t *testing.T) {
 	}
 }
 
+// A cluster is to begin with one copy. Nodes with the later settings come while the first node still listens.
+func TestLoneNodeWaitsForNoJoinerWithOtherRules(t *testing.T) {
+	simulate(t, 3, func(t *testing.T, machines []*machine) {
+		machines[0].replicas = 1
+		machines[0].start("192.0.2.0")
+		machines[1].start("192.0.2.1", "192.0.2.0")
+		machines[2].start("192.0.2.2", "192.0.2.0")
+		time.Sleep(time.Minute)
+		if got := machines[2].Topology(); got == nil || len(got.Nodes) != 3 || got.Rules.Replicas != 1 {
+			t.Errorf("%+v", machines[2].Status())
+		}
+	})
+}
+
 func TestNodeWithSeedsNeverBootstrapsAlone(t *testing.T) {
 	for _, seed := range []string{"192.0.2.9", "192.0.2.0", "headless"} {
 		simulate(t, 1, func(t *testing.T, machines []*machine) {
@@ -65,17 +79,20 @@ func TestNodeWithSeedsNeverBootstrapsAlone(t *testing.T) {
 }
 
 // The first node of a cluster has no seeds. If it loses its disk, the others find it before it bootstraps a second cluster.
+// The node may still have the replication_factor with which the cluster began.
 func TestLoneNodeWithoutItsDiskJoinsItsOldCluster(t *testing.T) {
-	simulate(t, 3, func(t *testing.T, machines []*machine) {
-		startAll(t, machines, "192.0.2.", "headless")
-		machines[0].stop()
-		fresh := &machine{w: machines[0].w, name: "n3", disk: frail.New()}
-		fresh.start("192.0.2.0")
-		time.Sleep(time.Minute)
-		if got := fresh.Topology(); got == nil || got.ID != machines[1].Topology().ID {
-			t.Errorf("%+v", fresh.Status())
-		}
-	})
+	for _, replicas := range []int{1, 3} {
+		simulate(t, 3, func(t *testing.T, machines []*machine) {
+			startAll(t, machines, "192.0.2.", "headless")
+			machines[0].stop()
+			fresh := &machine{w: machines[0].w, name: "n3", disk: frail.New(), replicas: replicas}
+			fresh.start("192.0.2.0")
+			time.Sleep(time.Minute)
+			if got := fresh.Topology(); got == nil || got.ID != machines[1].Topology().ID {
+				t.Errorf("replication_factor %d: %+v", replicas, fresh.Status())
+			}
+		})
+	}
 }
 
 func TestNodeDoesNotChooseBetweenTwoClusters(t *testing.T) {

@@ -152,7 +152,7 @@ func (n *Node) hear(h hello) {
 		c.stream.hear(&h)
 		n.noteKey(&h)
 	}
-	if t == nil && (h.Cluster != "" || len(n.met()) >= n.o.Rules.Replicas) {
+	if t == nil && (h.Cluster != "" || len(n.met()) >= n.o.Rules.Replicas && n.o.Rules.Match(h.Rules, "") == nil) {
 		n.contacts.company = true
 	}
 	if !c.reachable && c.brokenSince.IsZero() { // or two nodes with a one-way link would hurry each other

@@ -23,7 +23,7 @@ import (
 // join. But the node may be a member that has lost its data directory, so it first listens for loneRounds:
 //
 //	a member greets it ─────────────────► it joins, as above
-//	it meets replication_factor nodes ──► they bootstrap together, as above: another may have counted it already
+//	it meets replication_factor nodes ──► they bootstrap together, as above, if their rules match: another may have counted it already
 //	a call for another node arrives ────► it listens anew, since the caller is about to greet this address
 
 const (
@@ -192,7 +192,7 @@ func (n *Node) bootstrapAlone() (alone bool, waiting error) {
 	if !n.isAlone() {
 		return false, nil
 	}
-	if n.quietRounds.Add(1) <= loneRounds && rules.Replicas > 1 {
+	if n.quietRounds.Add(1) <= loneRounds {
 		return true, errListening
 	}
 	rules.Shards = n.bootstrapRoom()
