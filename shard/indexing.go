@@ -42,6 +42,9 @@ type indexing struct {
 	longBacklogs atomic.Int32
 	// loads counts the calls of ExcuseIndexBacklogs.
 	loads atomic.Int64
+	// See indexreserve.go.
+	expectedBytes atomic.Int64
+	isLoading     atomic.Pointer[func() bool]
 }
 
 // SetIndexer is called once, before the set is used.

@@ -43,6 +43,9 @@ func (r *Replica) Leader() string {
 	return string(id)
 }
 
+// Loading is Status.Loading.
+func (r *Replica) Loading() bool { return r.loading.Load() }
+
 // Restoring reports whether the replica is loading a snapshot, or fetching one from the leader. The retries of a failed fetch
 // do not count: they may never end.
 func (r *Replica) Restoring() bool { return r.restoring.Load() > 0 }

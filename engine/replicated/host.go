@@ -93,12 +93,16 @@ func (h host) Adopt(t *topology.Topology) error {
 // the states without a lock.
 func (h host) makeStates(t *topology.Topology) {
 	shards := h.engine.Shards.Shards
+	groups := slices.Chunk(shards, 1)
 	if t.Rules.CrossSlot {
-		h.states = []*state{newState(h.Dataset, 0, shards[:t.Rules.Shards])}
-		return
+		groups = slices.Chunk(shards[:t.Rules.Shards], t.Rules.Shards)
 	}
-	for group := range slices.Chunk(shards, 1) {
-		h.states = append(h.states, newState(h.Dataset, len(h.states), group))
+	for group := range groups {
+		s := newState(h.Dataset, len(h.states), group)
+		for _, sh := range group {
+			sh.LoadsWhile(s.isLoading)
+		}
+		h.states = append(h.states, s)
 	}
 }
 

@@ -61,6 +61,12 @@ func newState(d *Dataset, group int, shards []*shard.Shard) *state {
 	return &state{Dataset: d, group: group, shards: shards, applier: d.engine.NewApplier()}
 }
 
+// isLoading reports whether the node's replica has yet to catch up with its log.
+func (s *state) isLoading() bool {
+	r := s.node.Replica(s.group)
+	return r != nil && r.Loading()
+}
+
 // suspend returns when no command runs in the group, and lets none begin until resume.
 func (s *state) suspend() {
 	s.mu.Lock()
@@ -151,7 +157,9 @@ func (s *state) setLead(l *lead) {
 		s.lead.Store(l)
 		for _, sh := range s.shards {
 			s.recorders[sh.Index].lead = l
-			sh.SetLeading(l != nil)
+			if sh.SetLeading(l != nil); l != nil {
+				sh.ResumeIndexing()
+			}
 		}
 		s.spareUnserved()
 		s.renewScribes()

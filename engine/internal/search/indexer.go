@@ -152,11 +152,11 @@ func (x *indexer) begin(p *part) *part {
 	return p
 }
 
-// isLoading reports whether the server loads its data. Indexing pauses meanwhile, since later records may undo any of it, and no
+// isLoading reports whether the server loads its data, or a node its copy of the shard. Indexing pauses meanwhile, since later records may undo any of it, and no
 // query runs.
 func (x *indexer) isLoading() bool {
 	_, isLoading := x.server.engine.Loading()
-	return isLoading
+	return isLoading || x.shard.IsLoadingCopy()
 }
 
 // retire ends a part. If its index goes on, the part's vectors leave the vector indexes first, in slices.
@@ -315,6 +315,9 @@ func (x *indexer) EndUnit() { x.unitEnd = 0 }
 // Work implements shard.Indexer.
 func (x *indexer) Work(end int64) (more bool) {
 	x.follow(false)
+	for _, p := range x.parts {
+		x.reviewReserve(p) // the load of a copy may have ended
+	}
 	for len(x.retiring) > 0 {
 		last := len(x.retiring) - 1
 		if p := x.retiring[last]; x.server.catalog.Load().heirOf(p.index) == nil || !p.Retire() {

@@ -29,14 +29,15 @@ func (p *part) estimate() {
 	}
 }
 
-// reviewReserve expects nothing for a part that cannot go on, since it may need the writers' deletions.
+// reviewReserve expects nothing for a part that cannot go on, since it may need the writers' deletions. Nor does it while
+// a copy is loaded, which may lack a majority for good.
 func (x *indexer) reviewReserve(p *part) {
 	expected := int64(0)
-	if p.isOfStart() && !p.isClosed && p.isBuilding() && !p.isStalled() {
+	if p.isOfStart() && !p.isClosed && p.isBuilding() && !p.isStalled() && !x.shard.IsLoadingCopy() {
 		expected = max(p.reserve.finalBytes-p.Bytes(), 0)
 	}
 	if change := expected - p.reserve.toldBytes; change != 0 {
 		p.reserve.toldBytes = expected
-		x.shard.Set().ExpectIndexBytes(change)
+		x.shard.ExpectIndexBytes(change)
 	}
 }

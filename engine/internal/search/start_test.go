@@ -37,14 +37,23 @@ func startAndLoad(t *testing.T, flags ...string) (*testkit.Server, *testkit.Conn
 	s := testkit.StartBinary(t, flags...)
 	c := testkit.Connect(t, s)
 	testkit.AwaitReply(t, c, "loading:0", "INFO", "persistence")
+	testkit.AwaitReply(t, c, "(integer) 0", "EXISTS", "absent") // a node has a leader
 	return s, c
+}
+
+// asNode makes a server a cluster of one node.
+func asNode(t *testing.T) string {
+	return fmt.Sprintf("--enable-clustering --node-id=a --replication-factor=1 --cluster-port=%d --join=127.0.0.1:%[1]d", testkit.FreePort(t))
 }
 
 func TestWritesAfterAStartLeaveTheIndexItsMemory(t *testing.T) {
 	testkit.Slow(t)
-	for _, limit := range []string{"--max-memory=16mb", "--max-memory=16mb --eviction-policy=volatile-lru", "--max-memory=16mb --worker-threads=64"} {
-		t.Run(limit, func(t *testing.T) {
-			flags := append(strings.Fields(limit), "--data-dir", t.TempDir(), "--search-timeout", "0")
+	for name, mode := range map[string]string{
+		"defaults": "", "volatile": "--eviction-policy=volatile-lru", "64 shards": "--worker-threads=64",
+		"cluster": asNode(t), "one group": asNode(t) + " --cluster-allow-cross-slot",
+	} {
+		t.Run(name, func(t *testing.T) {
+			flags := append(strings.Fields(mode), "--max-memory=16mb", "--data-dir", t.TempDir(), "--search-timeout", "0")
 			s, c := startAndLoad(t, flags...)
 			do(t, c, "FT.CREATE ix PREFIX 1 article: SCHEMA body TEXT")
 			articles := fillUntilRefused(t, c, "article:", func() { count(t, c, "ix", "*") })
@@ -61,8 +70,14 @@ func TestWritesAfterAStartLeaveTheIndexItsMemory(t *testing.T) {
 // A value that cannot be indexed counts as a failure each time that it is tried, which shows the work of a start.
 func TestStartIndexesOnlyWhatTheLogLeaves(t *testing.T) {
 	testkit.Slow(t)
-	dir := t.TempDir()
-	s, c := startAndLoad(t, "--data-dir", dir)
+	t.Run("server", func(t *testing.T) { checkWorkOfStart(t, "--data-dir", t.TempDir()) })
+	t.Run("node", func(t *testing.T) {
+		checkWorkOfStart(t, append(strings.Fields(asNode(t)), "--data-dir", t.TempDir())...)
+	})
+}
+
+func checkWorkOfStart(t *testing.T, flags ...string) {
+	s, c := startAndLoad(t, flags...)
 	do(t, c, "FT.CREATE ix SCHEMA n NUMERIC")
 	for range 100 {
 		do(t, c, "HSET mended n x")
@@ -71,7 +86,7 @@ func TestStartIndexesOnlyWhatTheLogLeaves(t *testing.T) {
 	do(t, c, "HSET mended n 1")
 	do(t, c, "DEL deleted")
 	s.Kill()
-	_, c = startAndLoad(t, "--data-dir", dir)
+	_, c = startAndLoad(t, flags...)
 	if found := count(t, c, "ix", "*"); found != 1 {
 		t.Errorf("%d documents were found", found)
 	}
