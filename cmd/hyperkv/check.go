@@ -37,8 +37,8 @@ there, what is corrupt, and what the server would load and replay, or why it wou
 Replaying the AOF takes memory for the dataset or, with a storage backend, for the keys and for
 the values that the AOF changes.
 
-For an RDB file, an AOF or an appendonlydir from Redis or Valkey, report what "hyperkv import" would:
-whether it can be imported, and all that is unsupported or would be skipped.
+For an RDB file, an AOF or an appendonlydir from Redis or Valkey, or an export named *.jsonl, report
+what "hyperkv import" would: whether it can be imported, and all that is unsupported or would be skipped.
 
 The exit code is 1 if a server would refuse to start, or if corruption was found and not repaired.
 Copy the directory before you use --repair.`,

@@ -102,6 +102,19 @@ func TestEmptyDumpIsNoConfiguration(t *testing.T) {
 	}
 }
 
+func TestCheckReadsJSONLines(t *testing.T) {
+	const first, last = `{"key":"a","type":"string","value":"1","first":true}` + "\n", `{"key":"b","type":"string","value":"2","last":true}` + "\n"
+	for lines, wantWhole := range map[string]bool{first + last: true, first: false} {
+		export := filepath.Join(t.TempDir(), "keys.jsonl")
+		if err := os.WriteFile(export, []byte(lines), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if out, _, failed := hyperkv(t, "check", export); failed == wantWhole || wantWhole && !strings.Contains(out, "ok, 2 keys") {
+			t.Errorf("%s: %s", lines, out)
+		}
+	}
+}
+
 // A log is exported in every format, from what its commands have made.
 func TestExportOfLog(t *testing.T) {
 	dir := t.TempDir()

@@ -20,7 +20,7 @@ import (
 	"hyperkv/resp"
 )
 
-// IsDataset reports whether a path is data of a Redis: an RDB file, an AOF, a manifest, or a directory with a manifest.
+// IsDataset reports whether a path is data to import: an RDB file, an AOF, JSON lines, a manifest, or a directory with a manifest.
 func IsDataset(path string) bool {
 	if entries, err := os.ReadDir(path); err == nil {
 		manifest := func(e os.DirEntry) bool { return strings.HasSuffix(e.Name(), ".manifest") }
@@ -28,7 +28,7 @@ func IsDataset(path string) bool {
 	}
 	start, err := firstBytes(path)
 	return err == nil && (rdb.IsFile(start) || bytes.HasPrefix(start, []byte("*")) || bytes.HasPrefix(start, []byte("#TS:")) ||
-		slices.Contains([]string{".manifest", ".rdb", ".aof"}, filepath.Ext(path)))
+		slices.Contains([]string{".manifest", ".rdb", ".aof", ".jsonl"}, filepath.Ext(path)))
 }
 
 // Check reads a file of a Redis as an import does, and says what that would leave out.
