@@ -89,7 +89,9 @@ func TestLockedClusterTakesNoIDForAProof(t *testing.T) {
 	})
 }
 
-func (s story) keysFile(node int) string { return filepath.Join(s.Dir(node), "cluster", "node-keys.json") }
+func (s story) keysFile(node int) string {
+	return filepath.Join(s.Dir(node), "cluster", "node-keys.json")
+}
 
 func (s story) awaitKeys(nodes ...int) {
 	for _, node := range nodes {
