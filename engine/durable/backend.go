@@ -43,10 +43,10 @@ func (d *Data) openBackend() (err error) {
 }
 
 // RequireWhole returns an error if the recovery of a data directory would silently give something else than its dataset: a
-// restore was interrupted, its parts do not belong together, or the newest data is in a backend that has lost its
+// restore was interrupted, its parts do not belong together or are missing, or the newest data is in a backend that has lost its
 // datadir.BackendName.
 func RequireWhole(dir string) error {
-	if err := cmp.Or(datadir.RequireComplete(dir), origin.RequireMatching(dir)); err != nil {
+	if err := cmp.Or(datadir.RequireComplete(dir), origin.RequireMatching(dir), origin.RequirePresent(dir)); err != nil {
 		return err
 	}
 	if name, err := datadir.BackendOf(dir); name != "" || err != nil {

@@ -25,6 +25,7 @@ import (
 	"hyperkv/internal/origin"
 	"hyperkv/internal/redisfiles"
 	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -287,6 +288,7 @@ func (d *Data) journalOptions() journal.Options {
 	budget := newLoadBudget(d.engine.Shards)
 	return journal.Options{
 		Disk: d.files, Dir: d.folder(datadir.Journal), Shards: len(d.engine.Shards.Shards), Log: d.log,
+		Boot:         disk.Boot(d.folder(datadir.Journal)),
 		Policy:       journal.Policy(d.policy.Load()),
 		Staging:      stagings[d.engine.Params.String("aof_staging")],
 		SegmentBytes: d.segmentBytes(), StagedBytes: d.stagedBytes(),

@@ -172,8 +172,6 @@ func (d *Data) refused(err error) error {
 func (d *Data) reportCut(cut *journal.CutLog) {
 	log := d.log.With("file", cut.CutPath, "offset", cut.CutOffset, "last_record", cut.Last)
 	switch {
-	case cut.CutBytes > 0:
-		log.Error("a file of the log was cut, which no loss of power does: what stood behind is lost", "bytes_missing", cut.CutBytes)
 	case cut.CutLast > cut.Last:
 		log.Error("the log cannot be read on in the middle: the records behind that are lost", "records_lost", cut.CutLast-cut.Last,
 			"of_them_whole", cut.CutRecords)
@@ -199,8 +197,10 @@ func (d *Data) Prepare() error {
 	if err := d.take(); err != nil {
 		return err
 	}
-	err := cmp.Or(origin.RequireMatching(d.o.Config.DataDir), d.files.Adopt(), d.findRedisFiles())
-	if err == nil {
+	err := origin.RequirePresent(d.o.Config.DataDir)
+	if err != nil {
+		err = d.refused(err)
+	} else if err = cmp.Or(origin.RequireMatching(d.o.Config.DataDir), d.files.Adopt(), d.findRedisFiles()); err == nil {
 		err = d.openBackend()
 	}
 	if err != nil {
@@ -351,8 +351,7 @@ func (d *Data) loadSnapshot(ctx context.Context, files disk.Disk) (Basis, error)
 		return nil
 	})
 	for _, number := range snapshots.WithoutManifest(files, dir) {
-		d.log.Warn("a snapshot is complete but for its manifest, and is not loaded: if the manifest was lost, stop the server and put it back",
-			"number", number, "folder", dir)
+		d.log.Warn("a snapshot is complete but for its manifest, as after a crash, and is not loaded", "number", number, "folder", dir)
 	}
 	for _, damage := range b.Damaged {
 		if b.Loaded != nil {

@@ -672,6 +672,7 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	if role != replacesLog {
 		s.tidy(store, j)
 	}
+	d.recordOrigin(origin.Record)
 	return m, dirty, nil
 }
 

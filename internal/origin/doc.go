@@ -12,5 +12,5 @@
 // A part without a readable file matches any other: older versions, backups and restores write none. The positions that
 // snapshots and checkpoints have in the journal guard such parts.
 //
-// Start with Record in stamp.go. file.go has the format, and copies.go the rules for copies.
+// Start with Record in stamp.go. file.go has the format, copies.go the rules for copies, and contents.go those for lost files.
 package origin

@@ -6,9 +6,11 @@ import (
 	"hash/crc32"
 	"net/url"
 	"path/filepath"
+	"reflect"
 
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
+	"hyperkv/persist/snapshot"
 )
 
 // A stamp is what the parts of one data directory have in common.
@@ -26,12 +28,15 @@ type file struct {
 	// Path is percent-encoded, because JSON cannot hold every name of a folder.
 	Path     string `json:"path"`
 	Checksum string `json:"checksum"` // CRC-32 of all this, with an empty checksum
+	// Newest is only in the folder of the snapshots: see contents.go. It has a checksum of its own, and is no part of
+	// Checksum, which older versions verify too.
+	Newest *snapshot.Manifest `json:"newest,omitempty"`
 }
 
-const fileBytesMax = 16 << 10
+const fileBytesMax = 128 << 10
 
 func (f file) sum() string {
-	f.Checksum = ""
+	f.Checksum, f.Newest = "", nil
 	text, _ := json.Marshal(f) // numbers and texts cannot fail
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(text))
 }
@@ -48,7 +53,7 @@ func readFile(folder string) (f file, found bool) {
 // write makes f the file of a folder, unless the folder has it already.
 func (f file) write(folder string) error {
 	f.Checksum = f.sum()
-	if old, _ := readFile(folder); old == f {
+	if old, _ := readFile(folder); reflect.DeepEqual(old, f) {
 		return nil
 	}
 	text, _ := json.Marshal(f) // numbers and texts cannot fail

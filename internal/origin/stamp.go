@@ -127,7 +127,11 @@ func record(dir string, epochs int) (id string, err error) {
 	if next.Directory == "" || slices.ContainsFunc(parts, func(p part) bool { return p.stamped() && p.file.Path != path }) {
 		next.Directory = rand.Text()
 	}
-	return next.Directory, restamp(parts, current, file{Stamp: next, Path: path})
+	to := file{Stamp: next, Path: path}
+	if err := restamp(parts, current, to); err != nil {
+		return next.Directory, err
+	}
+	return next.Directory, noteJournal(dir, parts, to)
 }
 
 // restamp gives all parts a file. No part loses the current stamp before every part has the next stamp too, so the parts
@@ -135,12 +139,13 @@ func record(dir string, epochs int) (id string, err error) {
 func restamp(parts []part, current stamp, to file) error {
 	for _, p := range parts {
 		if p.stamped() && to.Stamp != current {
-			if err := (file{Stamp: current, Next: to.Stamp, Path: p.file.Path}).write(p.folder); err != nil {
+			if err := (file{Stamp: current, Next: to.Stamp, Path: p.file.Path, Newest: p.file.Newest}).write(p.folder); err != nil {
 				return err
 			}
 		}
 	}
 	for _, p := range parts {
+		to.Newest = newestManifest(p)
 		if err := to.write(p.folder); err != nil {
 			return err
 		}

@@ -126,19 +126,23 @@ func checkLogs(o Options, repair bool) (reports []LogReport, err error) {
 			}
 			reports = append(reports, r)
 		}
+		known, err := j.withSyncedEnds(g)
+		if err != nil {
+			return reports, err
+		}
 		repaired := false
 		for i := range g.Shards {
 			r := LogReport{Generation: g.Number, Log: i, Folder: j.folder(g), Refused: refused}
 			if from != nil {
 				r.From = from[i]
 			}
-			options := j.begun(g, i)
+			options := j.begun(known, i)
 			options.Copies = copies[i]
 			if err := r.check(options, repair, markGap); err != nil {
 				return reports, err
 			}
 			reports = append(reports, r)
-			if r.Repaired && options.Durable > r.ends {
+			if r.Repaired && len(g.Ends) > 0 && g.Ends[i] > r.ends {
 				g.Ends[i], shorter = r.ends, true // which are m's
 			}
 			repaired = repaired || r.Repaired

@@ -43,6 +43,8 @@ type Options struct {
 	Disk   disk.Disk
 	Dir    string
 	Shards int
+	// Boot is the disk.Boot of Dir, or "" if that is not known.
+	Boot string
 	// ByPartition says that keys are divided among the shards as sites do it, which is stored with their number.
 	ByPartition bool
 	// Checkpointed says that it is dropped behind the checkpoints of a backend, of which older versions know nothing.

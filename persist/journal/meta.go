@@ -31,6 +31,9 @@ type generation struct {
 	// Linked says that units of several shards are linked records (codec.go), that the logs are wal.Options.Compact, and
 	// that they may have staging files. Nothing is added to other generations, which older versions have written.
 	Linked bool `json:"linked,omitempty"`
+	// Padded is that of wal.Options, and Boot the Options.Boot with which the logs were opened last.
+	Padded bool   `json:"padded,omitempty"`
+	Boot   string `json:"boot,omitempty"`
 	// Base is the snapshot that it began behind, if that was not where the generation
 	// before it has ended; 0 if there was none.
 	Base uint64 `json:"base,omitempty"`

@@ -112,6 +112,26 @@ func (j *Journal) readSlots(g generation) (slots [slotCount]moment, err error) {
 	return slots, nil
 }
 
+// withSyncedEnds returns a generation with Ends that also cover what its moments file proves to be durable. A sync pass
+// overwrites one slot only after the pass of the other slot has completed, so no crash leaves a log behind both slots.
+func (j *Journal) withSyncedEnds(g generation) (generation, error) {
+	slots, err := j.readSlots(g)
+	var synced moment
+	for _, m := range slots[:firstWrittenSlot] {
+		if synced == nil {
+			synced = m
+		}
+		for log, lsn := range m { // an idle mark may put the older moment ahead in some log
+			synced[log] = min(synced[log], lsn)
+		}
+	}
+	if synced != nil {
+		synced.advanceTo(g.Ends)
+		g.Ends = synced
+	}
+	return g, err
+}
+
 // createMoments gives the generation in use, whose logs are durable, a new moments file.
 func (j *Journal) createMoments(g generation) (err error) {
 	if g.Shards == 1 {

@@ -228,7 +228,7 @@ func (j *Journal) begin(m *meta, continues bool) error {
 
 // create creates the logs of the next generation.
 func (j *Journal) create(m *meta) (generation, error) {
-	g := generation{Number: m.next(), Shards: j.o.Shards, ByPartition: j.o.ByPartition, Linked: true}
+	g := generation{Number: m.next(), Shards: j.o.Shards, ByPartition: j.o.ByPartition, Linked: true, Padded: true, Boot: j.o.Boot}
 	m.Version = orderedVersion
 	if j.o.From != nil {
 		g.Number = max(g.Number, j.o.From.Generation+1)
@@ -299,7 +299,7 @@ func (j *Journal) options(g generation, log int) wal.Options {
 // begun are the options of a log that a generation has.
 func (j *Journal) begun(g generation, log int) wal.Options {
 	o := j.options(g, log)
-	o.Begun = true
+	o.Begun, o.Padded, o.NoPowerLoss = true, g.Padded, g.Boot != "" && g.Boot == j.o.Boot
 	if len(g.Ends) > 0 {
 		o.Durable = g.Ends[log]
 	}
@@ -310,10 +310,12 @@ func (j *Journal) begun(g generation, log int) wal.Options {
 // cannot be written down, whoever reads them next only knows less.
 func (j *Journal) ended(m *meta) *meta {
 	ends := j.appended()
-	if slices.Equal(ends, m.last().Ends) {
+	if g := m.last(); slices.Equal(ends, g.Ends) && g.Padded == g.Linked && g.Boot == j.o.Boot {
 		return m
 	}
 	changed := m.ending(ends)
+	g := &changed.Generations[len(m.Generations)-1]
+	g.Padded, g.Boot = g.Linked, j.o.Boot
 	if err := changed.write(j.o.Disk, j.o.Dir); err != nil {
 		j.o.Log.Warn("where the log ends could not be written down", "err", err)
 		return m
@@ -332,6 +334,9 @@ type replayed struct {
 func (j *Journal) play(g generation, rules replayRules, open bool, found *Recovery) (replayed, error) {
 	from, err := j.o.from(g)
 	if err != nil || from == nil {
+		return replayed{}, err
+	}
+	if g, err = j.withSyncedEnds(g); err != nil {
 		return replayed{}, err
 	}
 	plan, err := j.plan(g, from)

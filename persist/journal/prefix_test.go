@@ -214,6 +214,7 @@ func TestRecoveryIsAPrefix(t *testing.T) {
 func tellStory(t *testing.T, seed uint64, policy Policy, staging Staging) (dropped int) {
 	r, d, s := rand.New(rand.NewPCG(seed, 57)), newDoomedDisk(), &story{}
 	shards := []int{2, 3, 4, 7}[r.IntN(4)]
+	boots := 0
 	for life := range 8 {
 		d.trouble.Store(0)
 		d.stepsLeft.Store(int64(r.IntN([]int{30 * shards, 600, 1000}[r.IntN(3)])))
@@ -222,6 +223,7 @@ func tellStory(t *testing.T, seed uint64, policy Policy, staging Staging) (dropp
 		if o.Policy, o.Staging = policy, staging; s.snapshot != nil {
 			w.seen, o.From = cloneSeen(s.snapshot.seen), &s.snapshot.at
 		}
+		o.Boot = fmt.Sprint(boots)
 		j, found, err := Open(o)
 		if err == nil {
 			j.halt()
@@ -238,7 +240,7 @@ func tellStory(t *testing.T, seed uint64, policy Policy, staging Staging) (dropp
 		}
 		if r.IntN(2) == 0 {
 			d.Crash(r)
-			s.acknowledged = s.synced
+			s.acknowledged, boots = s.synced, boots+1
 		}
 	}
 	return dropped

@@ -108,7 +108,7 @@ func (s *Store) recover() error {
 		}
 		return groups[r.Group].take(r, at)
 	})
-	if found.WriteFailed {
+	if found.WriteFailed || found.Short { // whatever the boot file says, the log has lost its end
 		left.intact = false
 		s.forgetBoot()
 	}

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
@@ -65,7 +66,7 @@ func WithoutManifest(d disk.Disk, dir string) []uint64 {
 
 func (s *Store) withoutManifest(whole []uint64, parts map[uint64][]string) (numbers []uint64) {
 	for number, names := range parts {
-		if (len(whole) == 0 || number > whole[0]) && !slices.ContainsFunc(names, func(name string) bool { return !s.hasEnd(name) }) {
+		if (len(whole) == 0 || number > whole[0]) && !slices.ContainsFunc(names, func(name string) bool { return s.readEnd(name) == nil }) {
 			numbers = append(numbers, number)
 		}
 	}
@@ -73,24 +74,47 @@ func (s *Store) withoutManifest(whole []uint64, parts map[uint64][]string) (numb
 	return numbers
 }
 
-// hasEnd reports whether a file ends with the block that its writer adds last.
-func (s *Store) hasEnd(name string) bool {
+// RebuildManifest completes a manifest that lacks only its Files, for a snapshot that is among WithoutManifest. It returns
+// nil for any other snapshot, and if the files are not those of the manifest.
+func RebuildManifest(d disk.Disk, dir string, m Manifest) *Manifest {
+	if !slices.Contains(WithoutManifest(d, dir), m.Number) {
+		return nil
+	}
+	s := &Store{o: Options{Disk: d, Dir: dir}}
+	for shard := range m.Shards {
+		f := s.readEnd(fileName(m.Number, shard))
+		if f == nil {
+			return nil
+		}
+		m.Files = append(m.Files, *f)
+	}
+	if m.wrong(m.Number) != "" {
+		return nil
+	}
+	return &m
+}
+
+// readEnd describes a file by the block that its writer adds last. It returns nil if the file does not end with that block.
+func (s *Store) readEnd(name string) *File {
 	f, err := s.o.Disk.Open(s.path(name))
 	if err != nil {
-		return false
+		return nil
 	}
 	defer f.Close()
 	size, err := f.Size()
 	if err != nil || size < headerBytes+blockHeader+endBytes {
-		return false
+		return nil
 	}
 	r := &reader{file: f, size: size, at: size - blockHeader - endBytes}
 	defer r.close()
 	start := r.at
 	head, err := r.next(blockHeader)
 	if err != nil {
-		return false
+		return nil
 	}
-	_, _, end, _ := r.block([blockHeader]byte(head), start)
-	return end
+	counts, _, end, err := r.block([blockHeader]byte(head), start)
+	if err != nil || !end {
+		return nil
+	}
+	return &File{Name: name, Bytes: size, Blocks: binary.LittleEndian.Uint64(counts), Keys: binary.LittleEndian.Uint64(counts[8:])}
 }

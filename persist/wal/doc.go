@@ -22,7 +22,8 @@
 // marks: a record that says up to where the log was durable when it was written. A bad
 // record behind the last mark is the torn end of what nobody was promised; it is cut.
 // One before it is damage, and Open refuses with the place. Stale bytes cannot pass
-// for records: files are zero before they are used, and what is cut is zeroed.
+// for records: files are zero before they are used, and what is cut is zeroed. A file
+// whose length no crash leaves is damaged too (truncated.go).
 //
 // Records carry a group, so that several Raft groups can share a log and its syncs;
 // what index and term are is the business of their payloads, and a suffix is

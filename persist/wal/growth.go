@@ -47,6 +47,7 @@ func (l *Log) grow(end int64) error {
 	if end <= l.room.Load() {
 		return nil
 	}
+	end = wholeBlocks(end)
 	err := l.extend(end)
 	if diskspace.Exhausted(err) {
 		err = l.noteRoom(end, l.file.Reserve(end)) // for which the disk may make room

@@ -58,6 +58,10 @@ type Options struct {
 	// and a spare segment is only reserved once the segment in use is half full. Otherwise the first has 4 MiB, and a
 	// spare is also filled with zeros, which makes its syncs quicker.
 	Compact bool
+	// Padded says that the last segment of a Compact log has only had lengths of whole blocks since an earlier Open.
+	// Releases up to 0.6.0 did not keep to that. NoPowerLoss says that the file system has stayed mounted since such
+	// an Open. With either, more truncated files are known for damaged: see truncated.go.
+	Padded, NoPowerLoss bool
 	// SpareDue, unless it is nil, is called by an append that has filled half of a segment. It must not block or use the log.
 	SpareDue func()
 	// Reserved, unless it is nil, is told of all disk space that the segments take. It must not block or use the log.
@@ -82,6 +86,9 @@ func (o Options) withDefaults() Options {
 		o.SegmentBytes = segmentBytesDefault
 	}
 	o.SegmentBytes = max(o.SegmentBytes, segmentBytesMin)
+	if o.Compact {
+		o.SegmentBytes = int(wholeBlocks(int64(o.SegmentBytes)))
+	}
 	o.First = max(o.First, 1)
 	if o.UnsyncedSegments == nil {
 		o.UnsyncedSegments = new(atomic.Int64)

@@ -24,9 +24,8 @@ type Recovery struct {
 	CutOffset  int64
 	CutRecords int
 	CutLast    uint64
-	// CutBytes is how much shorter the first file is than it was made, which no loss of power
-	// does: what stood there is not known.
-	CutBytes int64
+	// Short says that the file at CutPath ends inside a record.
+	Short bool
 	// Restored is how many of the records were only in the copies of the options.
 	Restored int
 	// Staged is how many of the records were only in the staging file, as is usual after a kill.
@@ -197,9 +196,6 @@ func (s *scan) run(replay func(Record) error) error {
 		}
 		p := w.from(0)
 		s.sizes = append(s.sizes, w.size)
-		if made := s.o.shortest(); i == 0 && s.o.Begun && w.size < made {
-			s.found.CutBytes = made - w.size
-		}
 		reason, certain := "", false
 		err = checkSegmentStart(s.segments[i].path, p, s.o.Shard, s.segments[i].first, s.o.Identity)
 		var damage *DamageError
@@ -247,9 +243,10 @@ func (s *scan) run(replay func(Record) error) error {
 		}
 		s.segments[i].used = s.offset
 	}
-	if s.found.CutBytes > 0 {
-		s.cut = true
-		s.found.CutPath, s.found.CutOffset = s.segments[s.end].path, s.offset
+	if s.end >= 0 && s.window.size-s.offset < recordAlign {
+		if reason := s.truncated(s.end, s.offset, nil); reason != "" {
+			return s.ends(s.end, s.offset, nil, reason, true)
+		}
 	}
 	return nil
 }
@@ -355,6 +352,10 @@ const (
 func (s *scan) ends(i int, at int64, rest []byte, reason string, certain bool) error {
 	s.cut = true
 	s.found.CutPath, s.found.CutOffset = s.segments[i].path, at
+	s.found.Short = s.endsInsideRecord(at, rest)
+	if why := s.truncated(i, at, rest); why != "" {
+		reason, certain = why, true
+	}
 	promised := s.found.Durable
 	// Records behind the end have greater numbers, but not greater than fits there.
 	behind := int64(len(rest))
@@ -423,6 +424,12 @@ func (s *scan) open() (*Log, error) {
 		if i == s.end && s.cut {
 			if err := s.zeroTail(); err != nil {
 				return nil, err
+			}
+		}
+		if i == s.end && s.o.Compact && s.sizes[i] != s.padded(s.sizes[i]) { // see Options.Padded
+			s.sizes[i] = s.padded(s.sizes[i])
+			if err := s.files[i].Reserve(s.sizes[i]); err != nil {
+				return nil, fmt.Errorf("open the log: %w", err)
 			}
 		}
 		if err := s.renew(i, next-1); err != nil {
@@ -509,16 +516,25 @@ func (s *scan) sweepSpares() error {
 	return nil
 }
 
+// padded is the least length that a segment of so many bytes may have.
+func (s *scan) padded(bytes int64) int64 { return max(wholeBlocks(bytes), s.o.shortest()) }
+
 // zeroTail makes everything behind the end zero, so that no remains of records are
-// taken for records later.
+// taken for records later. The file of a Compact log has a padded length at each step.
 func (s *scan) zeroTail() error {
-	f := s.files[s.end]
+	f, kept := s.files[s.end], s.offset
+	if s.o.Compact {
+		kept = s.padded(s.offset)
+	}
 	size, err := f.Size()
 	if err == nil {
-		err = f.Truncate(s.offset)
+		err = f.Truncate(kept)
+	}
+	if err == nil && kept > s.offset {
+		_, err = f.WriteAt(make([]byte, kept-s.offset), s.offset)
 	}
 	if err == nil {
-		s.sizes[s.end] = max(size, s.o.shortest())
+		s.sizes[s.end] = max(size, kept, s.o.shortest())
 		err = f.Reserve(s.sizes[s.end])
 	}
 	if err != nil {

@@ -66,7 +66,7 @@ func Rebase(o Options, first uint64) error {
 // that stands behind it.
 func (s *scan) restart(first uint64, records []byte) error {
 	l := &Log{o: s.o}
-	fresh, err := l.reserve(max(segmentHeader+len(records), int(s.o.shortest())), false)
+	fresh, err := l.reserve(int(s.padded(int64(segmentHeader+len(records)))), false)
 	if err != nil {
 		return err
 	}

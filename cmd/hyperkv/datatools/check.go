@@ -45,7 +45,7 @@ func CheckWith(out io.Writer, meter *progress.Meter, dir string, o CheckOptions)
 			return err
 		}
 	}
-	if !datadir.HoldsData(dir) && !hasLeftovers(dir) {
+	if !datadir.HoldsData(dir) && !hasLeftovers(dir) && !origin.LostJournal(dir) {
 		if paths := redisfiles.In(dir); len(paths) > 0 {
 			_, err := fmt.Fprintf(out, "%s: there is no data of HyperKV here. %s looks like that of a Redis, which a first start loads and checks\n", dir, paths[0])
 			return err
@@ -128,6 +128,11 @@ func (c *checker) run() expectedStart {
 	c.meter.Begin("checking", BytesIn(c.folder(datadir.Snapshots))+2*BytesIn(c.folder(datadir.Journal)))
 	c.disk = meteredDisk{c.disk, c.meter}
 	c.unloadable, c.snapshotDatabases = map[uint64]error{}, map[uint64]int{}
+	if m := origin.LostManifest(c.dir); m != nil {
+		c.restoreManifest(m)
+	} else if origin.LostJournal(c.dir) {
+		c.giveUpJournal()
+	}
 	c.readSnapshots()
 	c.readBackend()
 	b, err := c.basis()

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"hyperkv/internal/origin"
 	"hyperkv/internal/quantity"
 	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
 )
 
@@ -44,6 +46,20 @@ func (c *checker) readLogs(o journal.Options, refused bool) {
 	}
 }
 
+// giveUpJournal lets a directory start empty whose only data was a journal that is gone.
+func (c *checker) giveUpJournal() {
+	dir := c.folder(datadir.Journal)
+	if _, err := journal.Replay(c.journalOptions()); err != nil {
+		c.say("%s is incomplete: %v", dir, err)
+	} else if !c.repair {
+		c.say("%s is gone, and there is no snapshot: --repair would give it up, and lose all data", dir)
+	} else if _, err := origin.BeginEpoch(c.dir); err != nil {
+		c.say("%s cannot be given up: %v", dir, err)
+	} else {
+		c.say("%s is gone, and was given up: all that it had recorded is lost", dir)
+	}
+}
+
 // predictDropped says what intact logs would lose if --repair cut the damaged logs off.
 func (c *checker) predictDropped(o journal.Options, reports []journal.LogReport) {
 	if !slices.ContainsFunc(reports, func(r journal.LogReport) bool { return !r.Refused && r.From > 0 && r.Damage != nil && !r.Anew }) {
@@ -67,9 +83,6 @@ func describeEnd(r *journal.LogReport) string {
 	switch {
 	case f.Restored > 0:
 		return fmt.Sprintf("%s behind its end are in the commit log", quantity.Of(uint64(f.Restored), "record"))
-	case f.CutBytes > 0:
-		return fmt.Sprintf("%s is %s shorter than it was made, which no loss of power does: what stood behind byte %d is lost", f.CutPath,
-			quantity.Bytes(f.CutBytes), f.CutOffset)
 	case f.CutLast > f.Last:
 		return fmt.Sprintf("%s cannot be read on at byte %d, and nobody was promised what stood behind: %s up to record %d", f.CutPath, f.CutOffset,
 			quantity.Of(f.CutLast-f.Last, "record"), f.CutLast)
@@ -117,7 +130,7 @@ func (c *checker) describeDamage(r *journal.LogReport) string {
 }
 
 func (c *checker) journalOptions() journal.Options {
-	return journal.Options{Disk: c.disk, Dir: c.folder(datadir.Journal), Shards: 1,
+	return journal.Options{Disk: c.disk, Dir: c.folder(datadir.Journal), Boot: disk.Boot(c.folder(datadir.Journal)), Shards: 1,
 		Player: func(int, int, bool) journal.Player { return idlePlayer{} }}
 }
 

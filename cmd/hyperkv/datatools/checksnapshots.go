@@ -59,11 +59,24 @@ func (c *checker) readSnapshots() {
 	}
 	unfinished, err := snapshots.Unfinished(c.disk, dir)
 	for _, number := range snapshots.WithoutManifest(c.disk, dir) {
-		c.say("snapshot %d is complete but for its manifest, and a start does not load it: if the manifest was lost, put it back", number)
+		c.say("snapshot %d is complete but for its manifest, and a start does not load it", number)
 		unfinished = slices.DeleteFunc(unfinished, func(name string) bool { return snapshots.NumberOf(name) == number })
 	}
 	if err == nil && len(unfinished) > 0 {
 		c.say("%s of a snapshot that was not completed: the next one removes what it has left", quantity.Of(uint64(len(unfinished)), "file"))
+	}
+}
+
+// restoreManifest writes the lost manifest of a snapshot again.
+func (c *checker) restoreManifest(m *snapshots.Manifest) {
+	if !c.repair {
+		c.unrepaired++
+		c.say("snapshot %d has lost its manifest: --repair would write it again, and lose nothing", m.Number)
+	} else if err := m.Write(c.disk, c.folder(datadir.Snapshots)); err != nil {
+		c.unrepaired++
+		c.say("the manifest of snapshot %d cannot be written: %v", m.Number, err)
+	} else {
+		c.say("snapshot %d had lost its manifest, which was written again", m.Number)
 	}
 }
 

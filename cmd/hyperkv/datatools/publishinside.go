@@ -94,7 +94,7 @@ func (d *partialDir) moveIn(m *mover) error {
 func occupants(dir string, volumes []*volume) ([]string, error) {
 	names, err := disk.Reading{}.List(dir)
 	return slices.DeleteFunc(names, func(name string) bool {
-		return name == datadir.LockName || name == datadir.IncompleteName || datadir.OfFileSystem(name) || datadir.OfRestore(name) ||
+		return name == datadir.LockName || name == datadir.IncompleteName || datadir.IsOrigin(name) || datadir.OfFileSystem(name) || datadir.OfRestore(name) ||
 			slices.ContainsFunc(volumes, func(v *volume) bool { return v.name == name })
 	}), err
 }

@@ -105,7 +105,7 @@ func TestCheckMissingLog(t *testing.T) {
 		reason, mended string
 	}{
 		"gone": {os.Remove, " is damaged at byte 0: it is missing (record 1): ", "begin it anew"},
-		"cut":  {func(path string) error { return os.Truncate(path, 100) }, ", and record ", "cut it off there"},
+		"cut":  {func(path string) error { return os.Truncate(path, 100) }, "the file has been truncated", "cut it off there"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -1,6 +1,7 @@
 package durability
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -37,52 +38,58 @@ func TestRefusedStart(t *testing.T) {
 	}
 }
 
-// A log that was cut, or cannot be read on in the middle, begins with an error that says how much
-// is gone.
+// wreckUnsyncedLog kills a server that has synced none of its writes, and lets wreck change the file of its only log.
+func wreckUnsyncedLog(t *testing.T, writes int, wreck func(f *os.File) error) (dir string) {
+	dir = t.TempDir()
+	s := systemtest.StartDurable(t, dir, "no", 1, "--snapshot-enabled=no", "--aof-staging=no")
+	systemtest.WriteRound(t, testkit.Connect(t, s), writes, "a")
+	s.Kill()
+	f, err := os.OpenFile(systemtest.Files(t, dir, "journal/000001/wal-0000-*.log")[0], os.O_RDWR, 0)
+	if err == nil {
+		err = errors.Join(wreck(f), f.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+func someKeysLeft(t *testing.T, s *testkit.Server, writes int) int {
+	left, err := strconv.Atoi(strings.TrimPrefix(testkit.Ask(t, testkit.Connect(t, s), "DBSIZE"), "(integer) "))
+	if err != nil || left == 0 || left >= writes {
+		t.Errorf("%d keys are left, %v", left, err)
+	}
+	return left
+}
+
+func TestTruncatedLogIsRefusedUntilRepaired(t *testing.T) {
+	for _, length := range []int64{3000, 4096, 100001} {
+		dir := wreckUnsyncedLog(t, 5000, func(f *os.File) error { return f.Truncate(length) })
+		refuses(t, dir, "the file has been truncated")
+		refuses(t, dir, "--repair")
+		systemtest.Checks(t, 1, dir, false, "--repair would cut it off there")
+		systemtest.Checks(t, 0, dir, true, "it was cut off there")
+		someKeysLeft(t, systemtest.StartDurable(t, dir, "no", 1), 5000)
+	}
+}
+
+// A power loss may leave anything in the place of records that were not synced. The start says how much is gone.
 func TestCutLogIsCounted(t *testing.T) {
 	const writes = 100
-	for name, c := range map[string]struct {
-		wreck func(f *os.File) error
-		want  []string
-	}{
-		"cut": {func(f *os.File) error { return f.Truncate(3000) },
-			[]string{"a file of the log was cut", "bytes_missing=" + strconv.Itoa(96<<10-3000)}},
-		"overwritten": {func(f *os.File) error {
-			_, err := f.WriteAt(make([]byte, 8), 3000)
-			return err
-		}, []string{"the log cannot be read on in the middle"}},
-	} {
-		dir := t.TempDir()
-		s := systemtest.StartDurable(t, dir, "no", 1, "--snapshot-enabled=no", "--aof-staging=no") // nothing is synced, so nothing is known to be
-		client := testkit.Connect(t, s)
-		systemtest.WriteRound(t, client, writes, "a")
-		s.Kill()
-		f, err := os.OpenFile(systemtest.Files(t, dir, "journal/000001/wal-0000-*.log")[0], os.O_RDWR, 0)
-		if err == nil {
-			err = c.wreck(f)
+	dir := wreckUnsyncedLog(t, writes, func(f *os.File) error {
+		_, err := f.WriteAt(make([]byte, 8), 3000)
+		return err
+	})
+	s := systemtest.StartDurable(t, dir, "no", 1)
+	left := someKeysLeft(t, s, writes)
+	for _, text := range []string{"the log cannot be read on in the middle", "level=ERROR", "last_record=" + strconv.Itoa(left),
+		"records_lost=" + strconv.Itoa(writes-left)} {
+		if !strings.Contains(s.Log(), text) {
+			t.Errorf("it does not say %q:\n%s", text, s.Log())
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
-		f.Close()
-		s = systemtest.StartDurable(t, dir, "no", 1)
-		left, err := strconv.Atoi(strings.TrimPrefix(testkit.Ask(t, testkit.Connect(t, s), "DBSIZE"), "(integer) "))
-		if err != nil || left == 0 || left >= writes {
-			t.Errorf("%s: %d keys are left, %v", name, left, err)
-		}
-		want := append(c.want, "level=ERROR", "last_record="+strconv.Itoa(left))
-		if name == "overwritten" {
-			want = append(want, "records_lost="+strconv.Itoa(writes-left))
-		}
-		for _, text := range want {
-			if !strings.Contains(s.Log(), text) {
-				t.Errorf("%s: it does not say %q:\n%s", name, text, s.Log())
-			}
-		}
-		s.Kill()
-		s = systemtest.StartDurable(t, dir, "no", 1)
-		if strings.Contains(s.Log(), "level=ERROR") {
-			t.Errorf("%s: it says so once more:\n%s", name, s.Log())
-		}
+	}
+	s.Kill()
+	if s = systemtest.StartDurable(t, dir, "no", 1); strings.Contains(s.Log(), "level=ERROR") {
+		t.Errorf("it says so once more:\n%s", s.Log())
 	}
 }

@@ -276,13 +276,46 @@ func TestRepairOfABackendWithoutJournal(t *testing.T) {
 	})
 }
 
-func TestASnapshotThatHasLostItsManifestIsKept(t *testing.T) {
+// Nothing says that this snapshot was ever completed, as after a crash before its manifest.
+func TestASnapshotWithoutManifestIsKept(t *testing.T) {
 	dir := quickDir(t)
 	storeKey(t, "memory", dir, "first", "aof_enabled=no")
 	manifest, away := filepath.Join(dir, datadir.Snapshots, "snapshot-000001.json"), filepath.Join(dir, "away")
-	must(t, os.Rename(manifest, away))
+	must(t, errors.Join(os.Rename(manifest, away), os.Remove(filepath.Join(dir, datadir.Snapshots, datadir.OriginName))))
 	checkSays(t, dir, false, true, "snapshot 1 is complete but for its manifest")
 	storeKey(t, "memory", dir, "second", "aof_enabled=no")
 	must(t, os.Rename(away, manifest))
 	checkSays(t, dir, false, true, "snapshot 1, of")
+}
+
+func TestALostManifestIsRefusedAndRepaired(t *testing.T) {
+	for _, aof := range []string{"aof_enabled=no", "aof_enabled=yes"} {
+		dir := quickDir(t)
+		s := start(t, "memory", "data_dir="+dir, aof)
+		for _, command := range []string{"SET key old", "SAVE", "SET key new", "SAVE"} {
+			s.do(command)
+		}
+		dir = copyOf(t, dir)
+		must(t, os.Remove(filepath.Join(dir, datadir.Snapshots, "snapshot-000002.json")))
+		startRefused(t, "snapshot-000002.json is missing", "memory", "data_dir="+dir, aof)
+		startRefused(t, "--repair", "memory", "data_dir="+dir, aof)
+		checkSays(t, dir, false, false, "--repair would write it again")
+		checkSays(t, dir, true, true, "was written again")
+		hasKey(t, "memory", dir, "new", aof)
+	}
+}
+
+func TestALostJournalIsRefusedWithoutASnapshot(t *testing.T) {
+	dir := quickDir(t)
+	start(t, "memory", "data_dir="+dir).do("SET key lost")
+	dir = copyOf(t, dir)
+	must(t, os.RemoveAll(filepath.Join(dir, datadir.Journal)))
+	startRefused(t, "it had all data", "memory", "data_dir="+dir)
+	must(t, os.Mkdir(filepath.Join(dir, datadir.Journal), 0o700)) // a mount point without its disk
+	startRefused(t, "--repair", "memory", "data_dir="+dir)
+	must(t, os.Remove(filepath.Join(dir, datadir.Journal)))
+	checkSays(t, dir, false, false, "--repair would give it up")
+	checkSays(t, dir, true, true, "was given up")
+	storeKey(t, "memory", dir, "new")
+	hasKey(t, "memory", dir, "new")
 }

@@ -14,6 +14,7 @@ import (
 
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/progress"
+	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/datadir"
 )
@@ -136,7 +137,9 @@ func TestRepairSparesLogsBesideOneThatBeginsTooLate(t *testing.T) {
 	s := start(t, "memory", "data_dir="+dir, "worker_threads=2")
 	s.do("SAVE") // which begins a second segment
 	must(t, s.stop())
-	must(t, os.Remove(filepath.Join(dir, datadir.Snapshots, "snapshot-000003.json")))
+	for _, file := range systemtest.Files(t, dir, "snapshots/snapshot-000003*") {
+		must(t, os.Remove(file))
+	}
 	changeLog(t, dir, 0, "padding", func(rest []byte) { rest[0]++ })
 	must(t, os.Remove(filepath.Join(dir, datadir.Journal, "000002", "wal-0000-00000000000000000001.log")))
 	before := dataIn(t, dir)
