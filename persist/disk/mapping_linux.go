@@ -51,8 +51,6 @@ type osMapping struct {
 
 var errOverwritten = errors.New("a mapped file has been overwritten by another program")
 
-const wordBytes = 8
-
 var errPageFault = errors.New("the file system cannot provide a page of a mapped file")
 
 // WriteAt turns SIGBUS into an error. A full btrfs raises that signal, and so does a file that was truncated.
@@ -73,12 +71,18 @@ func (m *osMapping) WriteAt(p []byte, at int64) (n int, err error) {
 			m.guarded = false
 		}
 	}
-	if len(p) == wordBytes { // one store, which a kill cannot tear; the lines behind it belong to other cores
-		binary.NativeEndian.PutUint64(m.memory[at:], binary.NativeEndian.Uint64(p))
-		return wordBytes, nil
+	switch to := m.memory[at:]; len(p) { // a word is one store, which a kill cannot tear; the lines behind it belong to other cores
+	case 8:
+		binary.NativeEndian.PutUint64(to, binary.NativeEndian.Uint64(p))
+	case 4:
+		binary.NativeEndian.PutUint32(to, binary.NativeEndian.Uint32(p))
+	case 2:
+		binary.NativeEndian.PutUint16(to, binary.NativeEndian.Uint16(p))
+	default:
+		prefetch.Next(to[len(p):]) // records come in order
+		copy(to, p)
 	}
-	prefetch.Next(m.memory[int(at)+len(p):]) // records come in order
-	return copy(m.memory[at:], p), nil
+	return len(p), nil
 }
 
 // hasHeader compares halves, for which the compiler needs no call. Each write command passes here three times.

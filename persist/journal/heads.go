@@ -22,7 +22,10 @@ import (
 //
 // A head advances once its unit survives a kill, and before anybody sees the unit's change. So the heads are a moment
 // whenever the process ends. If every log ends at its head, nothing was lost and all is replayed. A power loss leaves old
-// heads, or a mix of old and new sectors, which the logs do not match: the replay then goes by the synced moments.
+// heads, which are a moment too. If the logs do not match them, the replay goes by the synced moments.
+//
+// A mix of sectors is no moment, and the logs may match it all the same. So heads that span sectors are followed by one
+// sector of tags, which has the lowest bits of every head: see tags.go.
 //
 // A unit that can be neither staged nor written freezes all heads, since later units of other logs may depend on that
 // unit. While the heads are not live, Commit stores the moments. thawHeads makes the heads live again.
@@ -31,6 +34,7 @@ import (
 type heads struct {
 	state   atomic.Uint64 // a headsState
 	mapping disk.Mapping  // set once, while the heads are frozen
+	tags    tagLayout     // likewise
 
 	changing sync.Mutex // held to change the state
 }
@@ -59,9 +63,31 @@ func headAt(log int) int64 { return int64(1+log) * headBytes }
 
 func (h *heads) advancing() bool { return h.state.Load() >= headsThawing }
 
-func (h *heads) store(l *shardLog, appending uint64) bool {
-	binary.LittleEndian.PutUint64(l.head[:], l.lastUnit<<1|appending)
-	_, err := h.mapping.WriteAt(l.head[:], headAt(l.number))
+// storeAppending says in the file that the next unit of a log is being appended.
+func (h *heads) storeAppending(l *shardLog) bool {
+	if h.tags.bytes > 0 {
+		return h.storeTag(l, l.storedUnit<<1|headAppending)
+	}
+	return h.storeWord(l, l.lastUnit<<1|headAppending, headAt(l.number), len(l.head))
+}
+
+// storeLast advances the head of a log to its last unit.
+func (h *heads) storeLast(l *shardLog) bool {
+	if h.tags.bytes > 0 && !h.storeTag(l, l.lastUnit<<1) {
+		return false
+	}
+	if !h.storeWord(l, l.lastUnit<<1, headAt(l.number), len(l.head)) {
+		_ = h.tags.bytes > 0 && h.storeAppending(l) // takes the tag back, if its page can still be written
+		return false
+	}
+	l.storedUnit = l.lastUnit
+	return true
+}
+
+// storeWord stores the lowest bytes of a word.
+func (h *heads) storeWord(l *shardLog, word uint64, at int64, bytes int) bool {
+	binary.LittleEndian.PutUint64(l.head[:], word)
+	_, err := h.mapping.WriteAt(l.head[:bytes], at)
 	return err == nil
 }
 
@@ -73,7 +99,7 @@ func (h *heads) storeState(state headsState) bool {
 // announce is called before a unit is appended to a log, and returns that log.
 func (j *Journal) announce(log int) *shardLog {
 	h, l := &j.heads, j.logs[log]
-	if len(j.logs) > 1 && !(h.advancing() && h.store(l, headAppending)) {
+	if len(j.logs) > 1 && !(h.advancing() && h.storeAppending(l)) {
 		l.unannounced.Store(true)
 		j.freezeHeads()
 	}
@@ -88,7 +114,7 @@ func (j *Journal) advanceHead(l *shardLog, lsn uint64, kept bool) bool {
 	}
 	h := &j.heads
 	l.lastUnit = lsn
-	advanced := kept && h.advancing() && h.store(l, 0)
+	advanced := kept && h.advancing() && h.storeLast(l)
 	if !advanced {
 		j.freezeHeads()
 	}
@@ -122,23 +148,33 @@ func (j *Journal) freezeHeads() {
 
 // thawHeads makes the heads live if all logs are staged, while writers go on:
 //
-//  1. A sync pass covers the frozen heads, which can then be declared meaningless.
+//  1. A sync pass covers the frozen heads, which can then be declared meaningless. If they span sectors, that is synced.
 //  2. The heads advance again. The head of an idle log still lags behind the units from the frozen time.
 //  3. A second pass covers those units. Its moment and the heads together are a moment, and the heads are declared live.
 //
 // If anything comes between, the next call begins anew. One goroutine at a time may call thawHeads.
 func (j *Journal) thawHeads() {
 	h := &j.heads
-	if len(j.logs) == 1 || h.state.Load() == headsLive || slices.ContainsFunc(j.logs, func(l *shardLog) bool { return !l.Staged() }) {
+	if len(j.logs) == 1 || len(j.logs) > taggedLogsMax || h.state.Load() == headsLive ||
+		slices.ContainsFunc(j.logs, func(l *shardLog) bool { return !l.Staged() }) {
 		return
 	}
 	j.freezeHeads()
-	if h.mapping == nil && j.mapHeads() != nil || j.syncPass() != nil || !h.change(headsFrozen, headsThawing) || j.syncPass() != nil {
+	if h.mapping == nil && j.mapHeads() != nil || j.syncPass() != nil || !j.beginThawing() || j.syncPass() != nil {
 		return
 	}
 	if !slices.ContainsFunc(j.logs, func(l *shardLog) bool { return l.unannounced.Load() }) {
 		h.change(headsThawing, headsLive)
 	}
+}
+
+// beginThawing ends step 1. The state lies in another sector than the tags, and must not be older than those after a power loss.
+func (j *Journal) beginThawing() bool {
+	h := &j.heads
+	if h.tags.bytes > 0 && !(h.storeState(headsThawing) && disk.Secure(j.o.Disk, j.folder(j.meta.Load().last()), headsName) == nil) {
+		return false
+	}
+	return h.change(headsFrozen, headsThawing)
 }
 
 // change changes the state, first in the file, and reports whether it has.
@@ -150,7 +186,8 @@ func (h *heads) change(from, to headsState) bool {
 
 // mapHeads creates the heads file.
 func (j *Journal) mapHeads() (err error) {
-	path, size := filepath.Join(j.folder(j.meta.Load().last()), headsName), headAt(len(j.logs))
+	tags := tagLayoutOf(len(j.logs))
+	path, size := filepath.Join(j.folder(j.meta.Load().last()), headsName), max(headAt(len(j.logs)), tags.end())
 	f, err := j.o.Disk.Create(path)
 	if err != nil {
 		return err
@@ -174,7 +211,7 @@ func (j *Journal) mapHeads() (err error) {
 	}
 	mapping, err := mappable.Map(int(size))
 	if err == nil {
-		j.heads.mapping = mapping
+		j.heads.mapping, j.heads.tags = mapping, tags
 	}
 	return err
 }
@@ -190,23 +227,32 @@ func (h *heads) close() {
 // storedHeads are the contents of a heads file; the zero value stands for none.
 type storedHeads struct {
 	bytes []byte
+	// tags is their sector. A file of 0.6.0 or earlier has none.
+	tags []byte
 	// moving says that the file has changed while the logs were read: a server is using it.
 	moving bool
 }
 
 func (j *Journal) readHeads(g generation) (storedHeads, error) {
-	p, err := disk.ReadStart(j.o.Disk, filepath.Join(j.folder(g), headsName), headAt(g.Shards))
+	tags := tagLayoutOf(g.Shards)
+	p, err := disk.ReadStart(j.o.Disk, filepath.Join(j.folder(g), headsName), max(headAt(g.Shards), tags.end()))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return storedHeads{}, fmt.Errorf("read the journal: %w", err)
 	}
 	if int64(len(p)) < headAt(g.Shards) {
 		return storedHeads{}, nil
 	}
-	return storedHeads{bytes: p}, nil
+	stored := storedHeads{bytes: p[:headAt(g.Shards)]}
+	if tags.bytes > 0 && int64(len(p)) == tags.end() {
+		stored.tags = p[tags.first:]
+	}
+	return stored, nil
 }
 
 // compare notes whether a later reading of the file differs.
-func (s *storedHeads) compare(later storedHeads) { s.moving = !bytes.Equal(s.bytes, later.bytes) }
+func (s *storedHeads) compare(later storedHeads) {
+	s.moving = !bytes.Equal(s.bytes, later.bytes) || !bytes.Equal(s.tags, later.tags)
+}
 
 func (s *storedHeads) word(at int64) uint64 { return binary.LittleEndian.Uint64(s.bytes[at:]) }
 
@@ -220,6 +266,9 @@ func (s *storedHeads) last() (last moment) {
 
 // moment is up to where the heads allow a replay of the logs, given the latest of the other moments; nil if they add nothing.
 func (s *storedHeads) moment(latest moment, logs []logEnd) moment {
+	if s.tags != nil && !s.moving && !s.applyTags(logs) {
+		return nil
+	}
 	last, held := s.last(), heldBy(logs)
 	if last == nil || !last.reachedBy(held) {
 		return nil
@@ -232,7 +281,7 @@ func (s *storedHeads) moment(latest moment, logs []logEnd) moment {
 	}
 	for log, l := range logs {
 		// Nothing depends on a unit that was being appended, so the unit may be there or not.
-		wasAppending := s.word(headAt(log))&headAppending != 0 && l.unitBefore <= last[log]
+		wasAppending := s.word(headAt(log))&headAppending != 0 && l.unitBefore <= max(last[log], latest[log])
 		if l.lastUnit > max(last[log], latest[log]) && !wasAppending {
 			return nil
 		}

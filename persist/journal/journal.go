@@ -153,9 +153,10 @@ type shardLog struct {
 	marking sync.Mutex
 	// committed is the log's LSN in the latest moment that survives a loss of power.
 	committed atomic.Uint64
-	// lastUnit is the LSN of the last record that is no mark, and head is memory for storing it. Owned by the turn.
-	lastUnit uint64
-	head     [8]byte
+	// lastUnit is the LSN of the last record that is no mark, storedUnit the last that the heads file has got, and head
+	// is memory for storing it. Owned by the turn.
+	lastUnit, storedUnit uint64
+	head                 [8]byte
 	// unannounced says that a unit is being appended, and that the log's head does not say so.
 	unannounced atomic.Bool
 	_           cpu.CacheLinePad

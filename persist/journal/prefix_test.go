@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hyperkv/persist/disk"
 	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
 )
@@ -213,7 +214,7 @@ func TestRecoveryIsAPrefix(t *testing.T) {
 
 func tellStory(t *testing.T, seed uint64, policy Policy, staging Staging) (dropped int) {
 	r, d, s := rand.New(rand.NewPCG(seed, 57)), newDoomedDisk(), &story{}
-	shards := []int{2, 3, 4, 7}[r.IntN(4)]
+	shards := []int{2, 3, 4, 7, 9}[r.IntN(5)]
 	boots := 0
 	for life := range 8 {
 		d.trouble.Store(0)
@@ -263,6 +264,48 @@ func TestTornHeadsAreNotBelieved(t *testing.T) {
 	}
 }
 
+// A power loss takes a unit of the first log with the first sector of the heads, and leaves a later unit of the last log with
+// its head. So each log matches its head. The tags are as they were before, between or after the two units.
+func TestMixedHeadsThatMatchTheLogs(t *testing.T) {
+	const path, staging = "journal/000001/" + headsName, "journal/000001/stage-0000"
+	for _, logs := range []int{8, 64, 65, 129} {
+		for tagsOf := range 3 {
+			d := frail.New()
+			read := func(name string) []byte {
+				p, err := disk.ReadStart(d, name, 1<<20)
+				must(t, err)
+				return p
+			}
+			j := openStaged(t, d, logs, Never)
+			j.halt()
+			record(j, 1, []int{0}) // the first record of a segment is not staged
+			oldStaging, heads := read(staging), [][]byte{read(path)}
+			for number, log := range []int{0, logs - 1} {
+				record(j, uint64(2+number), []int{log})
+				heads = append(heads, read(path))
+			}
+			mixed := slices.Concat(heads[0][:sectorBytes], heads[2][sectorBytes:headAt(logs)], heads[tagsOf][headAt(logs):])
+			must(t, errors.Join(disk.Replace(d, path, mixed), disk.Replace(d, staging, oldStaging)))
+			j, _, w := open(t, d, logs)
+			if j.halt(); len(w.seen[0]) > 1 || len(w.seen[logs-1]) > 0 {
+				t.Errorf("%d logs, tags of step %d: %v has survived without unit 2", logs, tagsOf, w.seen)
+			}
+		}
+	}
+}
+
+// The heads of 0.6.0 end without tags.
+func TestHeadsWithoutTags(t *testing.T) {
+	d := frail.New()
+	j := openStaged(t, d, 9, Never)
+	j.halt()
+	units := commitUnits(t, j, 9, 0, 30)
+	d.Cut("journal/000001/"+headsName, headAt(9))
+	j, _, w := open(t, d, 9)
+	j.halt()
+	check(t, "after the kill", units, w)
+}
+
 func TestTornSlotIsNoDamage(t *testing.T) {
 	label := make([]byte, slotHeader-checksumBytes)
 	for _, logs := range []int{64, 125, 126, shardsMax} {
@@ -304,20 +347,22 @@ func must(t *testing.T, err error) {
 
 // Wherever a kill comes inside a unit of one shard, the generation goes on, and with it an archive's chain of backups.
 func TestKillInsideAUnitDropsNothing(t *testing.T) {
-	for steps := range int64(4) {
-		d := newDoomedDisk()
-		d.stepsLeft.Store(1 << 30)
-		j := openStaged(t, d.Disk, 2, Never)
-		j.halt()
-		units := commitUnits(t, j, 2, 0, 3)
-		d.stepsLeft.Store(steps)
-		record(j, 1000, []int{1})
-		d.stepsLeft.Store(1 << 30)
-		j, found, w := open(t, d.Disk, 2)
-		j.halt()
-		check(t, "after the kill", append(units, unit{1000 | maybe, []int{1}}), w)
-		if j.Position().Generation != 1 {
-			t.Errorf("after %d steps: %+v", steps, found)
+	for _, logs := range []int{2, 8, 65, 129} {
+		for steps := range int64(5) {
+			d := newDoomedDisk()
+			d.stepsLeft.Store(1 << 30)
+			j := openStaged(t, d.Disk, logs, Never)
+			j.halt()
+			units := commitUnits(t, j, 2, 0, 3)
+			d.stepsLeft.Store(steps)
+			record(j, 1000, []int{1})
+			d.stepsLeft.Store(1 << 30)
+			j, found, w := open(t, d.Disk, logs)
+			j.halt()
+			check(t, "after the kill", append(units, unit{1000 | maybe, []int{1}}), w)
+			if j.Position().Generation != 1 {
+				t.Errorf("%d logs, after %d steps: %+v", logs, steps, found)
+			}
 		}
 	}
 }
