@@ -46,7 +46,7 @@ func (a *applier) run() {
 
 func (a *applier) catchUp() (err error) {
 	for err == nil {
-		if l := a.own; l != nil && (a.transferring.Load() || !l.contacts.leads()) {
+		if l := a.own; l != nil && (a.transferring.Load() || l.damaged.Load() || !l.contacts.leads()) {
 			a.resign()
 		}
 		a.publish()
@@ -61,6 +61,8 @@ func (a *applier) catchUp() (err error) {
 			return a.Err()
 		case next <= a.snapshot.Load().index: // asked after reading: the entry may only stand for the snapshot
 			err = a.rebuild("a snapshot has come from the leader")
+		case a.own != nil && a.own.damaged.Load() && a.own.settled():
+			err = a.rebuild("it has lost a value")
 		case next > committed:
 			return nil
 		case e == nil:

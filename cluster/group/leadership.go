@@ -41,7 +41,15 @@ type Leadership struct {
 	recorded, taken atomic.Uint64 // numbers of batches
 	ended           atomic.Bool   // nothing more is recorded
 	decided         atomic.Bool   // nothing more is taken
+	damaged         atomic.Bool   // see Reload
 	flushed         atomic.Bool   // the proposer has been woken since it last found the queue empty
+}
+
+// Reload says that the state has lost something that the snapshot and log have. The leadership ends, and the state is loaded
+// again once all that it has recorded is taken. Meanwhile another voter is asked to lead.
+func (l *Leadership) Reload() {
+	l.damaged.Store(true)
+	l.replica.wakeApplier.ring()
 }
 
 // ClockMillis is the newest clock in the log at the opening. Commands must not see an earlier one, or what

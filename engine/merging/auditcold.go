@@ -89,6 +89,9 @@ func (b *Book) auditCold(needs *shard.Needs) {
 		case c.err == nil:
 			sum, c.err = k.sumPreview(e, &c.preview, &bench)
 		}
+		if isCorrupt(c.err) {
+			k.seekCopy(c.err)
+		}
 		if audited.add(typeOf(e), sum); c.err != nil {
 			audited.changes = 0 // no partition has that, so this walk gives it no digest
 		}

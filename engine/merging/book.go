@@ -52,6 +52,7 @@ type Book struct {
 	catchUpLeft int
 	// backlogBytes is site_backlog as of the last Tick.
 	backlogBytes int
+	ticks        int // calls of Tick
 
 	notes     notes
 	key       key
@@ -106,6 +107,9 @@ type partition struct {
 	awaited *Inlet
 	digest  digest
 	audited runningSum
+	// repair paces the search for copies of unreadable keys, and repairs counts its attempts.
+	repair  pacing
+	repairs int
 
 	baselines baselines
 	// tombstones is the second horizon of retain.go.
@@ -185,7 +189,10 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	for number := range recalled.Without(fresh).All { // since dots of the new life may replace all that tell of the last
 		b.store(b.partitions[number])
 	}
-	b.adopt(fresh)
+	if err := b.adopt(fresh); err != nil {
+		b.End()
+		return nil, err
+	}
 	b.followPolicy()
 	b.sweepWanted = true
 	return b, nil
@@ -262,20 +269,23 @@ func (b *Book) recall() (recalled PartitionSet, err error) {
 }
 
 // adopt makes the keys of partitions changes of this site.
-func (b *Book) adopt(fresh PartitionSet) {
+func (b *Book) adopt(fresh PartitionSet) (err error) {
 	if fresh.IsEmpty() {
-		return
+		return nil
 	}
 	var w dataWalk
-	for more := true; more; b.shard.Publish() {
+	for more := true; more && err == nil; b.shard.Publish() {
 		more = w.step(b, func(p *partition, database int, name []byte) {
-			if fresh.Has(p.number) {
-				b.open(database, name, p).rewrite()
+			if fresh.Has(p.number) && err == nil {
+				err = b.open(database, name, p).unlessCorrupt((*key).rewrite)
 			}
 			if b.mayReadDisk() {
 				b.reader.MakeRoom()
 			}
 		})
+	}
+	if err != nil {
+		return err
 	}
 	isBlank := !slices.ContainsFunc(b.mine, func(p *partition) bool { return len(p.seen) > 0 })
 	for number := range fresh.All {
@@ -283,6 +293,7 @@ func (b *Book) adopt(fresh PartitionSet) {
 		b.store(b.partitions[number])
 	}
 	b.shard.Publish()
+	return nil
 }
 
 // begin lets another writer give out the dots.

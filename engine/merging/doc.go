@@ -38,7 +38,7 @@
 // settled changes, as a new site does, is sent whole partitions (inlet.go), and finds out which of their values its own
 // changes had seen (rejoin.go). With a storage backend, each end prefetches
 // the values that a frame needs (fetch.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
-// are searched in waves (waves.go).
+// are searched in waves (waves.go). A value that the backend cannot read is fetched from a peer (unreadable.go).
 //
 // # A merge runs ordinary commands
 //

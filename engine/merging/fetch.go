@@ -79,5 +79,5 @@ func (k *key) shallowEntry() keyspace.Entry { return k.reader.DBAt(k.database).S
 
 func (b *Book) isOnDisk(n named) bool {
 	e := b.shallowEntry(n)
-	return e.Exists() && e.IsStub()
+	return e.Exists() && shard.OnDisk(e)
 }

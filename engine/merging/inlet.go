@@ -34,6 +34,11 @@ type Inlet struct {
 	awaitedCount atomic.Int32
 	search       *search
 	keys         roll
+	// behind are the partitions whose changes are skipped until they have come whole, and asking paces the requests for those.
+	// unreadable are the keys of the frame that could not be loaded. See unreadable.go.
+	behind     PartitionSet
+	asking     pacing
+	unreadable unreadableKeys
 
 	message message
 	key     keyMessage
@@ -162,6 +167,7 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 	c := &b.runner
 	c.BeginClient(&b.client, &b.reply)
 	c.MakeRoom()
+	in.loadNeeds()
 	b.sender, in.taken = in.site, 0
 	r := ledger.Reader{Bytes: frame}
 	for token := r.Word(); r.More() && err == nil; {
@@ -205,7 +211,7 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 		case kindDigest, kindFullDigest:
 			in.digests[p.number] = peerDigest{seen: slices.Clone(m.seen), sum: m.sum, isFull: m.kind == kindFullDigest}
 		}
-		if m.kind != kindOffer && err == nil && (m.hasKeys() || p.seen.Covers(m.seen)) {
+		if m.kind != kindOffer && err == nil && (m.hasKeys() && !in.behind.Has(p.number) || p.seen.Covers(m.seen)) {
 			b.noteCopy(in.site, p)
 		}
 	}
@@ -225,6 +231,10 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 	}
 	if !m.seen.Covers(p.horizon.Floor) || m.hasHorizon && !p.seen.Covers(m.horizon.Floor) {
 		return ErrStale
+	}
+	if in.behind.Has(p.number) || len(in.unreadable[p.number]) > 0 {
+		in.fallBehind(r, p)
+		return nil
 	}
 	in.recoverRemovals(p)
 	in.hear(p, token)
@@ -319,11 +329,16 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	if p.awaited != in || in.missed.waiting.Has(p.number) || in.search != nil && in.search.whole.Has(p.number) {
 		return fmt.Errorf("it has sent all of partition %d without being asked", p.number)
 	}
-	healing := in.healing.Has(p.number)
+	healing := in.healing.Has(p.number) || in.behind.Has(p.number) && p.seen.Covers(m.horizon.Floor)
 	in.healing.Remove(p.number)
 	p.awaited = nil
 	in.awaitedCount.Add(-1)
 	mine := in.keys.take(nil, p.number, nil)
+	if !in.canTakeWhole(*r, p) {
+		in.fallBehind(r, p)
+		return nil
+	}
+	in.behind.Remove(p.number)
 	if !m.seen.Covers(p.horizon.Floor) { // then what it does not have need not be gone
 		if healing || b.site < in.site || in.isOvertaken(p) {
 			return ErrStale
@@ -348,12 +363,12 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 				break
 			}
 			if order < 0 {
-				b.open(n.database, n.key, p).mergeWhole(&lacking, x)
+				in.mergeOrReplace(b.open(n.database, n.key, p), &lacking, x)
 				b.runner.CompactUnit()
 			}
 		}
 		if more {
-			b.open(in.key.database, in.key.key, p).mergeWhole(&in.key, x)
+			in.mergeOrReplace(b.open(in.key.database, in.key.key, p), &in.key, x)
 			b.runner.CompactUnit()
 		}
 	}

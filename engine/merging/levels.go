@@ -248,11 +248,16 @@ func (b *Book) Reissue() (more bool) {
 		if g.reissue == nil {
 			g.reissue = new(dataWalk)
 		}
-		if g.reissue.step(b, func(p *partition, database int, name []byte) {
+		failed := false
+		more := g.reissue.step(b, func(p *partition, database int, name []byte) {
 			if k := b.open(database, name, p); g.withheld.Has(p.number) && levelOf(typeOf(k.shallowEntry())) == level {
-				k.reissue()
+				failed = failed || k.reissue() != nil
 			}
-		}) {
+		})
+		if failed { // the next tick begins again
+			g.reissue = nil
+			return false
+		} else if more {
 			return true
 		}
 		g.withheld, g.reissue = PartitionSet{}, nil
@@ -261,15 +266,16 @@ func (b *Book) Reissue() (more bool) {
 	return false
 }
 
-func (k *key) reissue() {
+func (k *key) reissue() (err error) {
 	if typeOf(k.shallowEntry()) == object.JSON {
 		k.place.Reset()
 		k.place.Set(ledger.Write{Dot: k.ownDot(nameReissue), State: ledger.Gone})
 		k.storeMember(nameReissue, &k.place)
 	} else {
-		k.rewrite()
+		err = k.unlessCorrupt((*key).rewrite)
 	}
 	k.unmark()
+	return err
 }
 
 // missesReissued reports whether a message reissues a document that this site has neither got nor removed.

@@ -42,6 +42,9 @@ type Outlet struct {
 	// needs are the keys of the first fetched of those, where values are on disk.
 	needs   shard.Needs
 	fetched int
+	// postponed are the partitions that wait for an unreadable value, and leftOut the keys that say skips. See unreadable.go.
+	postponed PartitionSet
+	leftOut   unreadableKeys
 
 	// awaitsReport says that changes were gathered since the last report, for silentTicks. See holdsBack.
 	awaitsReport bool
@@ -70,6 +73,7 @@ type peer struct {
 	offer  bool
 	// wanted says that it has asked for all of it, and searched that the roll has all.
 	wanted, searched bool
+	inWave           bool          // it counts for Outlet.wave
 	room             [2]vectorRoom // of seen and floor
 }
 
@@ -232,7 +236,7 @@ func (o *Outlet) tick() {
 			to.owed, to.owedTicks = append(to.owed[:0], p.seen...), 0
 		}
 		to.offer = !to.wanted && to.owedTicks%relayTicks == 1 && !to.seen.Covers(p.horizon.Floor)
-		if to.offer || to.owedTicks >= relayTicks || to.digests != p.digest.published {
+		if to.offer || o.postponed.Has(number) || to.owedTicks >= relayTicks || to.digests != p.digest.published {
 			o.makeDue(number)
 		}
 	}
@@ -269,7 +273,11 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		if next := done + partitionsAhead; next < len(o.due) {
 			o.prefetchForGather(o.due[next])
 		}
-		frame = o.say(frame, o.book.partitions[o.due[done]], o.peers[o.due[done]])
+		if p, to := o.book.partitions[o.due[done]], o.peers[o.due[done]]; done < fetched {
+			frame = o.sayOrPostpone(frame, p, to)
+		} else {
+			frame = o.say(frame, p, to)
+		}
 	}
 	o.book.trimScratch()
 	o.sorted = max(o.sorted-done, o.fetched, 0)
@@ -297,7 +305,7 @@ func (o *Outlet) searchOn() (more bool) {
 	if o.searched = max(o.searched+o.changed.bytes-before, 0); !more {
 		o.wave = o.search.whole.Len()
 		for number := range o.search.whole.All {
-			o.peers[number].searched = true
+			o.peers[number].searched, o.peers[number].inWave = true, true
 			o.makeDue(number)
 		}
 		o.search = nil
@@ -327,6 +335,7 @@ func (to *peer) nextKind(p *partition) byte {
 func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 	o.expireBeforeSending(p)
 	o.isDue.Remove(p.number)
+	o.postponed.Remove(p.number)
 	begin := func(kind byte, seen ledger.Vector) {
 		dst = seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))
 	}
@@ -341,7 +350,7 @@ func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 		begin(kindWhole, p.seen)
 		dst = o.appendKeys(p.horizon.Append(append(dst, 1)), p, nil)
 		to.wanted, to.searched = false, false
-		o.wave--
+		o.leaveWave(to)
 	case kindDigest:
 		return o.appendDigest(dst, p, to)
 	case kindChanges:
@@ -357,6 +366,13 @@ func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 	to.seen.AddAll(p.seen)
 	to.risen = p.risen
 	return o.appendDigest(dst, p, to)
+}
+
+func (o *Outlet) leaveWave(to *peer) {
+	if to.inWave {
+		to.inWave = false
+		o.wave--
+	}
 }
 
 func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
@@ -387,6 +403,7 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 	for len(taken.refs) > 0 {
 		names = taken.nextKey(names[:0])
 		switch first := &names[0]; {
+		case o.leftOut != nil && o.leftOut.has(o.book.open(first.database, first.key, p)):
 		case to == nil:
 			dst = o.book.open(first.database, first.key, p).appendWhole(dst)
 		case fresh && !slices.ContainsFunc(names, func(n named) bool { return len(n.sent) == 0 || o.book.key.to.cannotRead(n.member) }):

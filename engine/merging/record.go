@@ -31,8 +31,10 @@ func (b *Book) Close() {
 
 // record writes down what a command of this site has done to the key.
 func (k *key) record(n *note) {
-	var e keyspace.Entry // which is gone, whatever the command has made of the key after that
-	if n.deed < shard.Removes {
+	var e keyspace.Entry       // which is gone, whatever the command has made of the key after that
+	if n.deed == shard.Times { // the command has not read the value, and it is too late to fail
+		e = k.shallowEntry()
+	} else if n.deed < shard.Removes {
 		e = k.entry()
 	}
 	switch {
@@ -50,7 +52,12 @@ func (k *key) record(n *note) {
 	}
 	k.storeHead()
 	var sent []byte
-	if h, shown := &k.head, k.shownText(e); shown.Exists && len(h.Clears) == 0 && k.sendable(shown) {
+	if h := &k.head; e.Exists() && e.IsStub() {
+		if h.Text.IsZero() && len(h.Clears) == 0 && k.sendable(ledger.Value{}) { // so the value may stay on disk
+			k.buffer = h.Append(k.buffer[:0])
+			sent = k.buffer
+		}
+	} else if shown := k.shownText(e); shown.Exists && len(h.Clears) == 0 && k.sendable(shown) {
 		h.Text.Fill(shown, k.partition.horizon.Settled, ruleOfStrings)
 		k.buffer = h.Append(k.buffer[:0])
 		sent = k.buffer

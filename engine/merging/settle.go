@@ -17,6 +17,7 @@ type Peer struct {
 
 // Tick lets the links find what is to be said without a change of this site. It is called some times a second.
 func (b *Book) Tick(backlogBytes int) {
+	b.ticks++
 	b.trimScratch()
 	b.followPolicy()
 	b.backlogBytes = backlogBytes
@@ -26,6 +27,7 @@ func (b *Book) Tick(backlogBytes int) {
 	}
 	for _, in := range b.inlets {
 		in.compare()
+		in.askWhileBehind()
 	}
 }
 

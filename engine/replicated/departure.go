@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
+	"hyperkv/persist/backend"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -220,7 +222,9 @@ func (x *departure) pack(keys []place) (err error) {
 				if x.again { // the target may have the old value on disk, which RESTORE would read under the turn
 					x.parcel = effect.Append(x.parcel, keys[0].database, []byte("DEL"), []byte(keys[0].key))
 				}
-				x.parcel = appendKey(x.parcel, c, keys[0])
+				if err := shard.CatchReadFailure(func() error { x.parcel = appendKey(x.parcel, c, keys[0]); return nil }); err != nil {
+					return x.unreadable(keys[0], err)
+				}
 			}
 			return nil
 		})
@@ -229,6 +233,14 @@ func (x *departure) pack(keys []place) (err error) {
 		}
 	}
 	return err
+}
+
+// unreadable ends the attempt. The group's snapshot and log have the value, and so have the other copies.
+func (x *departure) unreadable(at place, cause error) error {
+	if !errors.Is(cause, backend.ErrUnavailable) {
+		x.as.Reload()
+	}
+	return fmt.Errorf("read the value of %.64q: %w", at.key, cause)
 }
 
 // fetch brings the values of the first keys from the storage backend, if there is one, and says how many keys these

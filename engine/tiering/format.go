@@ -69,7 +69,7 @@ func sumOf(k backend.Key, parts ...[]byte) uint32 {
 }
 
 // ErrDamaged is in the errors about records that are not as they were written.
-var ErrDamaged = errors.New("it is damaged")
+var ErrDamaged = backend.ErrCorrupt
 
 // unseal returns a record without its sum.
 func unseal(k backend.Key, record []byte) ([]byte, error) {

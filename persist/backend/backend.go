@@ -151,6 +151,15 @@ var (
 	// ErrUnavailable is in the errors of a backend whose process is dead, slow, or serves the wrong store. The error says
 	// nothing about the data. The changes of a batch that has failed with it are to be repeated in the next batch.
 	ErrUnavailable = errors.New("the backend process is unavailable")
+	// ErrCorrupt is in the error of a read that has found other bytes than were written, and would find them again.
+	ErrCorrupt error = corruptError{}
 	// ErrClosed says that the backend or the view is.
 	ErrClosed = errors.New("the backend is closed")
 )
+
+type corruptError struct{}
+
+func (corruptError) Error() string { return "it is damaged" }
+
+// Corrupt marks the error for packages that know no backend.
+func (corruptError) Corrupt() {}

@@ -12,10 +12,13 @@ import "C"
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"runtime/cgo"
 	"strings"
 	"unsafe"
+
+	"hyperkv/persist/backend"
 )
 
 // versions returns the major and minor version of the headers that native.cc was compiled with, and of the library.
@@ -109,5 +112,9 @@ func nativeError(text *C.char) error {
 		return nil
 	}
 	defer C.free(unsafe.Pointer(text))
-	return errors.New(C.GoString(text))
+	status := C.GoString(text)
+	if strings.HasPrefix(status, "Corruption") {
+		return fmt.Errorf("%w: %s", backend.ErrCorrupt, status)
+	}
+	return errors.New(status)
 }
