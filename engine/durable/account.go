@@ -64,8 +64,8 @@ const (
 	// rewriteTriesMax is 2 because a rewrite cannot remove what is written while it runs. Writers wait for most of the second.
 	rewriteTriesMax = 2
 	unlimitedBytes  = diskspace.Unlimited
-	// The AOF needs a reserve of reserveBytesMin, of shardReserveBytes for each shard, and of 1/reserveSnapshotParts of a snapshot.
-	reserveBytesMin, shardReserveBytes, reserveSnapshotParts = 8 << 20, 512 << 10, 16
+	// shardReserveBytes is what the log of each shard needs of the reserve.
+	shardReserveBytes = 512 << 10
 	// A volume is spent with less than spentFreeBytes, once a shard's log has less than spentUnusedBytes in its segment.
 	spentFreeBytes, spentUnusedBytes = 256 << 10, 16 << 10
 	// rotationBytes is about what a shard's next segment takes, which a rewrite begins.
@@ -146,7 +146,7 @@ func (d *Data) rewriteAccount() *diskspace.Account {
 // use is the entry of an AOF of so many bytes, and of its snapshots, without a claim.
 func (d *Data) use(logBytes, snapshotBytes int64) diskspace.Use {
 	return diskspace.Use{FileBytes: logBytes + snapshotBytes,
-		ReserveBytes: max(reserveBytesMin, int64(len(d.engine.Shards.Shards))*shardReserveBytes, snapshotBytes/reserveSnapshotParts)}
+		ReserveBytes: diskspace.LogReserve(int64(len(d.engine.Shards.Shards))*shardReserveBytes, snapshotBytes)}
 }
 
 // newestBytes is the size of the newest snapshot.

@@ -458,7 +458,7 @@ func (d *Data) Committed(t Ticket) Ticket {
 // goes on when there is some. Nor is it if files of the journal were deleted or changed: then memory has the only copy of the dataset,
 // and the saver replaces the journal.
 func (d *Data) failed(j *journal.Journal, err error) Ticket {
-	if j.Policy() == journal.Always && !journal.LacksRoom(err) && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fileguard.ErrChanged) {
+	if j.Policy() == journal.Always && !diskspace.LacksRoom(err) && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, fileguard.ErrChanged) {
 		d.o.Lost(err)
 	}
 	d.applyRefusal()

@@ -42,8 +42,8 @@ type logBudget struct {
 
 const (
 	logDiskParts = 8
-	// The log needs a reserve of reserveBytesMin, of reserveSegments, and of 1/reserveSnapshotParts of the snapshots.
-	reserveBytesMin, reserveSegments, reserveSnapshotParts = 8 << 20, 4, 16
+	// reserveSegments is what the log needs of the reserve.
+	reserveSegments = 4
 	// Entries leave voteBytes of the last segment to votes and the meta group, and segments leave smallFileBytes to the topology.
 	voteBytes, smallFileBytes = 128 << 10, 256 << 10
 	// longRequestBytes is from which size on a leader's entries may not fit on a volume that is not pressed.
@@ -126,7 +126,7 @@ func (d *Dataset) reviewVolume() {
 	b, store, account := &d.logBudget, d.files.store, d.files.account.Load()
 	logBytes, snapshotBytes := store.FileBytes()
 	balance := account.Review(diskspace.Log, diskspace.Use{FileBytes: logBytes + snapshotBytes, ClaimBytes: store.SnapshotRoom(),
-		ReserveBytes: max(reserveBytesMin, reserveSegments*store.SegmentBytes(), snapshotBytes/reserveSnapshotParts)})
+		ReserveBytes: diskspace.LogReserve(reserveSegments*store.SegmentBytes(), snapshotBytes)})
 	spareBytes := balance.SpareBytes()
 	if d.backend != nil { // whose limit keeps the reserve, and which may never return what it has drawn
 		spareBytes += balance.ReserveBytes / 2

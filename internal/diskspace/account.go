@@ -49,6 +49,12 @@ type Use struct {
 	ReserveBytes int64
 }
 
+// LogReserve is the Use.ReserveBytes of a log whose own files need so many bytes to go on, and which has snapshots of a size.
+func LogReserve(ownBytes, snapshotBytes int64) int64 {
+	const bytesMin, snapshotParts = 8 << 20, 16
+	return max(bytesMin, ownBytes, snapshotBytes/snapshotParts)
+}
+
 // A Balance is one measurement of an Account.
 type Balance struct {
 	// FreeBytes is what the server can still write. It includes HeldBytes, the part of the reserve that other programs cannot take.

@@ -15,3 +15,9 @@ func Free(path string) int64 {
 func Exhausted(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
+
+// ErrSyncFailed is in the error of a log whose sync has failed, for whatever cause: the system may have dropped what was written.
+var ErrSyncFailed = errors.New("a sync of the log has failed")
+
+// LacksRoom reports whether the error of a log is that of a full disk, behind which the log goes on and has lost nothing.
+func LacksRoom(err error) bool { return Exhausted(err) && !errors.Is(err, ErrSyncFailed) }

@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/sys/cpu"
 
-	"hyperkv/internal/diskspace"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -280,9 +279,6 @@ func (j *Journal) Failed() error {
 	}
 	return nil
 }
-
-// LacksRoom reports whether a failure is that of a full disk, behind which the journal goes on by itself and has lost nothing.
-func LacksRoom(err error) bool { return diskspace.Exhausted(err) && !errors.Is(err, wal.ErrBroken) }
 
 // Policy is the policy in force.
 func (j *Journal) Policy() Policy { return Policy(j.policy.Load()) }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"hyperkv/internal/diskspace"
 	"hyperkv/persist/disk"
 )
 
@@ -59,13 +60,13 @@ func (s *Store) hasStagingFile() bool {
 func (s *Store) writeBoot(how string) error {
 	text := fmt.Appendf(nil, "%d %s", s.wal.Durable(), how)
 	err := disk.Replace(s.o.Disk, s.path(bootFile), text)
-	if !lacksRoom(err) {
+	if !diskspace.LacksRoom(err) {
 		return err
 	}
 	if err := s.o.Disk.Remove(s.path(bootFile)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err = disk.Replace(s.o.Disk, s.path(bootFile), text); lacksRoom(err) {
+	if err = disk.Replace(s.o.Disk, s.path(bootFile), text); diskspace.LacksRoom(err) {
 		return s.o.Disk.SyncDir(s.o.Dir)
 	}
 	return err

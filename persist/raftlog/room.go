@@ -1,12 +1,8 @@
 package raftlog
 
 import (
-	"errors"
 	"fmt"
 	"syscall"
-
-	"hyperkv/internal/diskspace"
-	"hyperkv/persist/wal"
 )
 
 // Only a snapshot shortens the log. So the store claims SnapshotRoom in the account of its volume, and a snapshot that does not fit
@@ -38,9 +34,6 @@ func (s *Store) SnapshotRoom() (bytes int64) {
 func (s *Store) logRoom() int64 {
 	return min(2*int64(s.o.SegmentBytes)+roomCheckBytes, s.o.FreeBytes()/2)
 }
-
-// lacksRoom reports whether an error is that of a full disk, behind which the store goes on.
-func lacksRoom(err error) bool { return diskspace.Exhausted(err) && !errors.Is(err, wal.ErrBroken) }
 
 // FileBytes returns what the records in the log's segments take, superfluous or not, and what the snapshots take.
 func (s *Store) FileBytes() (logBytes, snapshotBytes int64) {

@@ -125,7 +125,7 @@ func (s *Store) recover() error {
 			r.log.recordHead()
 		}
 	}
-	if err := s.sync(); lacksRoom(err) {
+	if err := s.sync(); diskspace.LacksRoom(err) {
 		return nil // the boot file stays as it is, and tells the next start of the lapse again
 	} else if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (s *Store) repeat(chore func() error, signal <-chan struct{}, onSignal func
 			case <-signal:
 				due = onSignal
 			}
-			if err := s.fail(due()); err != nil && !lacksRoom(err) {
+			if err := s.fail(due()); err != nil && !diskspace.LacksRoom(err) {
 				return
 			}
 		}
@@ -249,7 +249,7 @@ func (s *Store) SyncingFor() time.Duration {
 
 // fail ends all changes if err is an error that does not pass, and returns it.
 func (s *Store) fail(err error) error {
-	if err == nil || lacksRoom(err) {
+	if err == nil || diskspace.LacksRoom(err) {
 		return err
 	}
 	return s.end(err)

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/cpu"
 
+	"hyperkv/internal/diskspace"
 	"hyperkv/internal/invariant"
 	"hyperkv/internal/prefetch"
 	"hyperkv/persist/disk"
@@ -193,7 +194,7 @@ type batch struct {
 // ErrBroken is wrapped by what Sync returns once it has failed: what the kernel had
 // taken over may be lost, and asking again would be answered with success. Nothing
 // that this Log has not called durable may be relied on any more.
-var ErrBroken = errors.New("a sync of the log has failed")
+var ErrBroken = diskspace.ErrSyncFailed
 
 // Appended is the LSN of the record that was appended last.
 func (l *Log) Appended() uint64 { return l.appended.Load() }
