@@ -12,6 +12,9 @@ import (
 // accounts behind them. Safe for concurrent use.
 type diskRoom struct {
 	level atomic.Int32 // the diskspace.Level of the log's volume
+	// rationed says that the log can take only leftBytes more, which each write that passes the gate lowers.
+	rationed  atomic.Bool
+	leftBytes atomic.Int64
 	// stalled is the reply to growth while the checkpoints of the storage backend find no room, nil as a rule.
 	stalled atomic.Pointer[resp.Error]
 
@@ -78,6 +81,13 @@ func (e *Engine) SetDiskLevel(level diskspace.Level) {
 	e.reviewGrowth()
 }
 
+// RationWrites says how many bytes of deletions the log can still record, or with diskspace.Unlimited that the volume has a reserve
+// for them. A pipeline could otherwise use up the last room before SetDiskLevel is called again.
+func (e *Engine) RationWrites(bytes int64) {
+	e.diskRoom.leftBytes.Store(bytes)
+	e.diskRoom.rationed.Store(bytes < diskspace.Unlimited)
+}
+
 // DiskLevel is what SetDiskLevel was told last.
 func (e *Engine) DiskLevel() diskspace.Level { return diskspace.Level(e.diskRoom.level.Load()) }
 
@@ -141,6 +151,9 @@ func (a attempt) checkStorage() error {
 	}
 	if err := e.SpentDisk(); err != nil {
 		return err
+	}
+	if room := &e.diskRoom; room.rationed.Load() && room.leftBytes.Add(-int64(argsRoom(a.args))) < 0 {
+		return errDiskSpent
 	}
 	if refusal := e.diskRoom.stalled.Load(); refusal != nil && a.flags&Shallow == 0 && e.Shards.Crowded() {
 		return *refusal

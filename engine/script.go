@@ -39,12 +39,15 @@ type ScriptRun struct {
 	messages []scriptMessage
 	// messageBytes is what they occupy, and recordBytes the length of the arguments of its writes that store data.
 	messageBytes, recordBytes int
-	wrote                     bool   // it has called a command that writes
-	undoes                    bool   // what it has written can be taken back
-	tooLarge                  []byte // the key with which it became too much for that
-	poor                      bool   // when it began, there was too little memory
-	called                    uint64 // commands, which count as those of the client
-	reads                     scriptReads
+	// roomBytes is up to which recordBytes the disk is known to have room. lacksRoom says that the script ends for want of more.
+	roomBytes int
+	lacksRoom bool
+	wrote     bool   // it has called a command that writes
+	undoes    bool   // what it has written can be taken back
+	tooLarge  []byte // the key with which it became too much for that
+	poor      bool   // when it began, there was too little memory
+	called    uint64 // commands, which count as those of the client
+	reads     scriptReads
 	scriptOutcome
 	time *time.Time // that it sees; zero until it asks
 }
@@ -164,6 +167,17 @@ func (r *ScriptRun) Do(c *Command, args [][]byte, proto int, rights ScriptRight)
 		if _, refusal := r.Engine.admitLevel(r.Engine.LevelOf(c, args)); refusal != nil {
 			r.reject(c, refusal)
 			w.Error(refusal)
+			return w.Buf, nil
+		}
+	}
+	if r.recordBytes > r.roomBytes && c.Is(DenyOOM) {
+		if refusal := r.askForRoom(); refusal != nil {
+			r.reject(c, refusal)
+			if r.lacksRoom = r.undoes; r.lacksRoom {
+				r.failed = true
+				return nil, refusal
+			}
+			w.Error(refusal) // what it has written so far fits
 			return w.Buf, nil
 		}
 	}
@@ -298,6 +312,16 @@ func (r *ScriptRun) mayRecord(args [][]byte) bool {
 	return true
 }
 
+// askForRoom is called before a write that makes the script's unit longer than roomBytes. A unit that the disk cannot take
+// could be neither acknowledged nor hidden.
+func (r *ScriptRun) askForRoom() error {
+	refusal := r.Engine.VolumeRefusal(r.recordBytes)
+	if refusal == nil {
+		r.roomBytes = r.recordBytes + r.recordBytes/8
+	}
+	return refusal
+}
+
 // doSession runs a command that belongs to the session or the server.
 func (r *ScriptRun) doSession(c *Command, args [][]byte) ([]byte, error) {
 	s := r.Session
@@ -320,7 +344,7 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	r.Engine, r.Session, r.Command, r.Args, r.Reply, r.Database = e, s, c, args, w, db
 	r.task, r.call = t, call
 	r.messages, r.messageBytes, r.recordBytes, r.called = nil, 0, 0, 0
-	r.scriptOutcome = scriptOutcome{}
+	r.scriptOutcome, r.roomBytes, r.lacksRoom = scriptOutcome{}, longUnitBytes, false
 	r.Wandered, r.wrote, r.undoes, r.poor = false, false, false, e.outOfMemory()
 	r.oneGroup = e.shardsAreGroups()
 	r.all, r.slot = len(t.shards) == len(e.Shards.Shards) || r.oneGroup, allSlots
@@ -335,14 +359,15 @@ func (r *ScriptRun) run(t *longTask, call *shard.Call, c *Command, args [][]byte
 	call.InScript = true
 	err := c.Script(r)
 	call.InScript = false
-	if err == ErrMoreShards || err != nil && t.ended {
+	ended := err != nil && (t.ended || r.lacksRoom)
+	if err == ErrMoreShards || ended {
 		r.messages = nil
 	}
 	switch {
 	case !r.undoes:
 	case err == ErrMoreShards:
 		call.Undo()
-	case err != nil && t.ended && r.wrote:
+	case ended && r.wrote:
 		call.Undo()
 		err = resp.Error(err.Error() + " What it had changed was undone.")
 	default:

@@ -347,6 +347,7 @@ func (d *Data) reviewBudget(refused bool) {
 		if d.claim.Taken() && !d.checkpointed() {
 			d.rewriteAccount().Review(diskspace.Log, d.use(0, b.newestBytes()))
 		}
+		d.engine.RationWrites(unlimitedBytes)
 		d.setLevel(level)
 		b.allowanceBytes.Store(unlimitedBytes)
 		return
@@ -364,6 +365,11 @@ func (d *Data) reviewBudget(refused bool) {
 	case r.short() && (allowanceBytes >= 0 || d.engine.DiskLevel() != diskspace.Roomy):
 		level = diskspace.Short
 	}
+	rationBytes := int64(unlimitedBytes)
+	if r.freeBytes < spentFreeBytes { // no segment may be able to grow; writes that have passed the gate get the other half
+		rationBytes = j.UnusedBytes() / 2
+	}
+	d.engine.RationWrites(rationBytes)
 	d.setLevel(level) // before writers are let go
 	if r.short() {
 		allowanceBytes = min(allowanceBytes, max(min(r.gainBytesMin, r.freeBytes/4), 0))
