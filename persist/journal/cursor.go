@@ -11,6 +11,7 @@ import (
 // from there plays exactly the units that the dataset lacks:
 //
 //  1. Open makes the logs and the ends of their replay durable. Before that, a crash could take records that were played.
+//     It needs Options.Resumable.
 //  2. Replay gets the Cursor in its options, and gives each CursorPlayer a Step with each unit.
 //  3. The player applies the unit inside Step.Apply, which advances the position. A joint unit advances all its logs at once.
 //  4. Pause waits until no unit is being applied, and returns the position. No unit begins until Resume.
@@ -30,11 +31,11 @@ type Cursor struct {
 }
 
 // NewCursor returns a Cursor for a replay with these options. It returns nil if that replay cannot be resumed from its
-// middle, because the rules of a generation depend on what was replayed before. That is so behind a Gap, and in a
+// middle, because the rules of a generation depend on what was replayed before. That is so in a
 // generation that is not Linked.
 func NewCursor(o Options) (*Cursor, error) {
 	m, err := readMeta(o.Disk, o.Dir)
-	if err != nil || slices.ContainsFunc(m.Generations, func(g generation) bool { return o.replays(g) && (g.Gap || !g.Linked) }) {
+	if err != nil || slices.ContainsFunc(m.Generations, func(g generation) bool { return o.replays(g) && !g.Linked }) {
 		return nil, err
 	}
 	return &Cursor{at: o.From.clone()}, nil

@@ -151,6 +151,30 @@ func TestNoCursorWhereRulesDependOnEarlierRecords(t *testing.T) {
 	f(generation{Linked: true}, 1, true)
 	f(generation{}, 1, false)
 	f(generation{}, 2, true)
-	f(generation{Linked: true, Gap: true}, 1, false)
+	f(generation{Linked: true, Gap: true}, 1, true)
 	f(generation{Linked: true, Gap: true}, 2, true)
+}
+
+// A replay that is resumed behind the generation with the gap still skips what needs the lost records. New writes are not skipped.
+func TestAGapOutlastsItsGeneration(t *testing.T) {
+	d := frail.New()
+	for _, shards := range []int{1, 2} {
+		j, _, _ := open(t, d, shards)
+		must(t, j.Close())
+	}
+	o := options(d, 2, &world{})
+	o.Resumable = true
+	must(t, MarkGap(o))
+	j, _, err := Open(o)
+	must(t, err)
+	inUse := j.Position()
+	must(t, j.Close())
+	m, err := readMeta(d, o.Dir)
+	must(t, err)
+	for index, want := range map[int]bool{1: true, len(m.Generations) - 1: false} {
+		o.From = &Position{Identity: inUse.Identity, Generation: m.Generations[index].Number, Next: []uint64{1, 1}}
+		if len(m.Generations) != 3 || o.rules(m, index).behindGap != want {
+			t.Errorf("generation %d of %+v", index+1, m.Generations)
+		}
+	}
 }

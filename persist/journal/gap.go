@@ -17,3 +17,14 @@ func MarkGap(o Options) error {
 	m.Generations[first].Gap = true
 	return m.write(o.Disk, o.Dir)
 }
+
+// spreadGap gives a Gap to each generation behind one that has a Gap and is replayed, because a later replay may begin
+// in any of them. It reports whether there is such a generation. Then the caller begins a new one, which has no gap.
+func (o *Options) spreadGap(m *meta) (found bool) {
+	for i := range m.Generations {
+		g := &m.Generations[i]
+		found = found || g.Gap && o.replays(*g)
+		g.Gap = g.Gap || found
+	}
+	return found
+}

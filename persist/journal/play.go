@@ -77,7 +77,7 @@ func Open(o Options) (*Journal, Recovery, error) {
 			m = j.ended(m)
 		}
 	}
-	if !newest.whole || !m.last().Linked || m.last().Shards != o.Shards || m.last().ByPartition != o.ByPartition {
+	if o.Resumable && o.spreadGap(m) || !newest.whole || !m.last().Linked || m.last().Shards != o.Shards || m.last().ByPartition != o.ByPartition {
 		// What was cut off or left out stays so for ever if nothing is added to it.
 		j.abandon()
 		for i := range ends {

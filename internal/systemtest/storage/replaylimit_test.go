@@ -20,6 +20,9 @@ import (
 	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/backend"
+	"hyperkv/persist/datadir"
+	"hyperkv/persist/disk"
+	"hyperkv/persist/journal"
 )
 
 // These tests have so many large values, which together are three times smallLimit.
@@ -355,4 +358,17 @@ func TestLoadingLeavesRoomForBuffers(t *testing.T) {
 	if used := e.Shards.Used(); used < 48<<20 {
 		t.Errorf("%d bytes of 64 MiB count as used", used)
 	}
+}
+
+func TestReplayBehindAGapStaysWithinLimit(t *testing.T) {
+	needLMDB(t)
+	dir := quickDir(t)
+	p := launch(t, "lmdb", dir, "--storage-checkpoint-interval", "3600")
+	p.fillLarge("APPEND $ @")
+	p.flushCheckpoint()
+	p.eachLarge("APPEND $ !")
+	digest := p.ask("DEBUG DIGEST")
+	p.Kill()
+	must(t, journal.MarkGap(journal.Options{Disk: disk.OS{}, Dir: filepath.Join(dir, datadir.Journal)}))
+	startWithinLimit(t, "lmdb", "data_dir="+dir).expect("DEBUG DIGEST", digest)
 }
