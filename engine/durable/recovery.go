@@ -81,6 +81,7 @@ func (d *Data) recoverOnce(ctx context.Context, cramped bool) error {
 	if err := d.guardFolder(datadir.Journal); err != nil {
 		return err
 	}
+	options.Boot = disk.Boot(options.Dir) // the folder may be new
 	var j *journal.Journal
 	var found journal.Recovery
 	if cramped = cramped || diskspace.Free(options.Dir) < d.roomToOpen(); !cramped {

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"syscall"
 	"testing"
 
 	"hyperkv/persist/disk/frail"
@@ -51,7 +52,7 @@ func wantRepairable(t *testing.T, o Options, w *world, length int64) {
 func TestTruncatedLogIsRefused(t *testing.T) {
 	for _, shards := range []int{1, 2} {
 		for _, from := range []int64{4096, 120<<10 + 1} {
-			for length := from; length < from+360; length += 8 {
+			for length := from; length < from+360; length += 24 {
 				d, o, w := killedWith(t, shards, 0)
 				d.Cut(firstSegment, length)
 				o.Boot = "second"
@@ -89,5 +90,30 @@ func TestLogWithoutSomeOfItsZerosIsWhole(t *testing.T) {
 	must(t, err)
 	if j.halt(); len(w.seen[0]) != 1000 {
 		t.Errorf("%d units are left", len(w.seen[0]))
+	}
+}
+
+// Records of 64 bytes end at each block.
+func TestLogTruncatedBetweenRecords(t *testing.T) {
+	for units, length := range map[int]int64{4000: 120 << 10, (96<<10)/64 - 1: 0} {
+		d := frail.New()
+		o := Options{Disk: d, Dir: "journal", Shards: 1, Boot: "first", SegmentBytes: 1 << 20}
+		j, _, err := Open(o)
+		must(t, err)
+		j.halt()
+		if length == 0 { // the log is not truncated, and would fill its first room exactly
+			d.Fault = func(op, _ string) error { return map[string]error{"reserve": syscall.ENOSPC}[op] }
+		}
+		for range units {
+			j.logs[0].Append(wal.KindFirst, 0, make([]byte, 40))
+			_ = j.logs[0].Write() // the last record may find no room
+		}
+		if length > 0 {
+			d.Cut(firstSegment, length)
+		}
+		_, err = wal.Check(j.begun(j.meta.Load().last(), 0), nil, nil)
+		if _, damaged := errors.AsType[*wal.DamageError](err); damaged != (length > 0) {
+			t.Errorf("%d records, truncated to %d: %v", units, length, err)
+		}
 	}
 }

@@ -37,6 +37,7 @@ func (l *Log) nextSegment() (length, reserved int) {
 
 // grow makes sure that the segment in use has room up to an offset. It needs writing.
 func (l *Log) grow(end int64) error {
+	end += recordAlign // see Options.Padded
 	if !l.o.Compact || end+l.headroom <= l.room.Load() {
 		return nil
 	}

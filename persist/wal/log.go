@@ -59,8 +59,8 @@ type Options struct {
 	// and a spare segment is only reserved once the segment in use is half full. Otherwise the first has 4 MiB, and a
 	// spare is also filled with zeros, which makes its syncs quicker.
 	Compact bool
-	// Padded says that the last segment of a Compact log has only had lengths of whole blocks since an earlier Open.
-	// Releases up to 0.6.0 did not keep to that. NoPowerLoss says that the file system has stayed mounted since such
+	// Padded says that the last segment of a Compact log has had a length of whole blocks, and has ended with zeros, since an
+	// earlier Open. Releases up to 0.6.0 did not keep to that. NoPowerLoss says that the file system has stayed mounted since such
 	// an Open. With either, more truncated files are known for damaged: see truncated.go.
 	Padded, NoPowerLoss bool
 	// SpareDue, unless it is nil, is called by an append that has filled half of a segment. It must not block or use the log.
@@ -276,7 +276,7 @@ func (l *Log) append(kind Kind, group uint16, parts ...[]byte) (lsn uint64) {
 // beginRecord appends the header for a payload of a size, and returns where that begins.
 func (l *Log) beginRecord(kind Kind, group uint16, size int) (from int) {
 	invariant.Assert(size > 0 && size <= PayloadMax, "a record of the log without a payload, or with too long a one")
-	if l.position+recordBytes(size) > l.length && l.position > segmentHeader {
+	if l.position+recordBytes(size) >= l.length && l.position > segmentHeader {
 		length, reserved := l.nextSegment()
 		l.length, l.cuts = length, append(l.cuts, cut{len(l.buffer), l.next, reserved})
 		l.position, l.segmentFirst = segmentHeader, l.next

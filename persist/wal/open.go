@@ -426,8 +426,8 @@ func (s *scan) open() (*Log, error) {
 				return nil, err
 			}
 		}
-		if i == s.end && s.o.Compact && s.sizes[i] != s.padded(s.sizes[i]) { // see Options.Padded
-			s.sizes[i] = s.padded(s.sizes[i])
+		if size := max(wholeBlocks(s.sizes[i]), s.padded(s.offset)); i == s.end && s.o.Compact && s.sizes[i] != size {
+			s.sizes[i] = size
 			if err := s.files[i].Reserve(s.sizes[i]); err != nil {
 				return nil, fmt.Errorf("open the log: %w", err)
 			}
@@ -516,8 +516,8 @@ func (s *scan) sweepSpares() error {
 	return nil
 }
 
-// padded is the least length that a segment of so many bytes may have.
-func (s *scan) padded(bytes int64) int64 { return max(wholeBlocks(bytes), s.o.shortest()) }
+// padded is the least length of a segment whose records end at an offset: see Options.Padded.
+func (s *scan) padded(end int64) int64 { return max(wholeBlocks(end+recordAlign), s.o.shortest()) }
 
 // zeroTail makes everything behind the end zero, so that no remains of records are
 // taken for records later. The file of a Compact log has a padded length at each step.

@@ -128,7 +128,7 @@ func (l *Log) stage(lsn uint64, record []byte) {
 		return
 	}
 	beginsSegment := l.position-len(record) == segmentHeader
-	if beginsSegment || int64(l.position) > l.room.Load() || s.at+len(record) > min(cmp.Or(l.o.StagedBytes, stagingBytes), stagingBytes) {
+	if beginsSegment || int64(l.position) >= l.room.Load() || s.at+len(record) > min(cmp.Or(l.o.StagedBytes, stagingBytes), stagingBytes) {
 		return
 	}
 	toggleSalt(record, s.salt)

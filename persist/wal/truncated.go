@@ -8,7 +8,8 @@ import "encoding/binary"
 //
 //   - Only a power loss takes a reservation back, and so only a power loss ends a file inside a record. The length is
 //     then whole sectors, and the first segment has at least its initial length.
-//   - A Padded log never has another length, so the same holds for a file that ends between two records.
+//   - A Padded log never has another length, and never fills its last segment to the last byte. So the same holds for a
+//     file that ends between two records.
 //
 // A file that still has zeros behind its last record has lost no record, however short it is.
 
@@ -24,7 +25,7 @@ func (s *scan) truncated(i int, at int64, rest []byte) (reason string) {
 	}
 	inside := s.endsInsideRecord(at, rest)
 	unusual := size%sectorBytes != 0 || i == 0 && size < s.o.shortest()
-	if inside && (unusual || s.o.NoPowerLoss) || unusual && s.o.Padded && len(rest) < recordAlign {
+	if (inside || s.o.Padded && len(rest) < recordAlign) && (unusual || s.o.NoPowerLoss) {
 		return "the file has been truncated, which no crash does"
 	}
 	return ""

@@ -10,6 +10,7 @@ import (
 
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
+	"hyperkv/persist/disk"
 )
 
 // A start that is refused names what is missing, and the tool that says more.
@@ -63,7 +64,11 @@ func someKeysLeft(t *testing.T, s *testkit.Server, writes int) int {
 }
 
 func TestTruncatedLogIsRefusedUntilRepaired(t *testing.T) {
-	for _, length := range []int64{3000, 4096, 100001} {
+	lengths := []int64{3000, 4096, 100001}
+	if disk.Boot(t.TempDir()) != "" { // which shows that no power loss has taken back the growth of the file
+		lengths = append(lengths, 100<<10)
+	}
+	for _, length := range lengths {
 		dir := wreckUnsyncedLog(t, 5000, func(f *os.File) error { return f.Truncate(length) })
 		refuses(t, dir, "the file has been truncated")
 		refuses(t, dir, "--repair")
