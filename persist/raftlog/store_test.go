@@ -210,6 +210,11 @@ func TestWhichEndsAreLapses(t *testing.T) {
 	}
 	kill := func(_ *frail.Disk, s *raftlog.Store) { s.Abandon() }
 	f("killed", "a", "a", kill, false)
+	f("killed, and truncated inside its last record", "a", "a", func(d *frail.Disk, s *raftlog.Store) {
+		must(t, s.Log(3).Append(2, make([]byte, 1000)))
+		s.Abandon()
+		d.Cut("raft/wal-0000-00000000000000000001.log", 600)
+	}, true)
 	f("killed where boots have no names", "", "", kill, true)
 	f("power lost", "a", "b", kill, true)
 	f("closed before a boot", "a", "b", func(_ *frail.Disk, s *raftlog.Store) { _ = s.Close() }, false)
