@@ -51,6 +51,8 @@ type runningSum struct {
 	// changes is that of the partition when the audit began.
 	changes, sum uint64
 	gated        [gateCount]uint64
+	// err is about a value that could not be read from disk.
+	err error
 }
 
 // add adds the sum of a key with a type.
@@ -89,6 +91,23 @@ func (b *Book) Audited() bool {
 	return true
 }
 
+// auditedSum is nil if the walk under way can give the partition no digest.
+func (p *partition) auditedSum() *runningSum {
+	if p.audited.changes != p.changes || p.audited.err != nil {
+		return nil
+	}
+	return &p.audited
+}
+
+// sumKey adds a key to a sum, now or when its value has been read from disk.
+func (a *audit) sumKey(k *key, sum *runningSum) {
+	if e := k.shallowEntry(); e.Exists() && e.IsStub() {
+		a.postpone(k, e)
+	} else {
+		sum.add(typeOf(e), k.sumOf(e, nil))
+	}
+}
+
 // Audit takes a step of a walk, which it begins if need be, and says whether there is more of that. It adds to needs
 // the values on disk that the next steps are going to read: see ReadAudited.
 func (b *Book) Audit(needs *shard.Needs) (more bool) {
@@ -103,16 +122,10 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 		b.auditCold(needs)
 		return true
 	}
-	some := slices.ContainsFunc(b.mine, func(p *partition) bool { return p.audited.changes == p.changes })
+	some := slices.ContainsFunc(b.mine, func(p *partition) bool { return p.auditedSum() != nil })
 	if some && a.walk.step(b, func(p *partition, database int, key []byte) {
-		if p.audited.changes != p.changes {
-			return
-		}
-		k := b.open(database, key, p)
-		if e := k.shallowEntry(); e.Exists() && e.IsStub() {
-			a.postpone(k, e)
-		} else {
-			p.audited.add(typeOf(e), k.sumOf(e, nil))
+		if sum := p.auditedSum(); sum != nil {
+			a.sumKey(b.open(database, key, p), sum)
 		}
 	}) {
 		return true
@@ -121,7 +134,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 	*a = audit{}              // frees the memory of a.cold
 	for _, p := range b.mine {
 		d, sum := &p.digest, p.audited.sum
-		if p.audited.changes != p.changes {
+		if p.auditedSum() == nil {
 			continue
 		}
 		if !repeats && d.last.changes == p.changes && d.last.sum == sum && (d.changes != p.changes || d.sum != sum) {
@@ -133,7 +146,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 	return false
 }
 
-// Digest is the sum of the keys of some partitions. It walks all keys at once.
+// Digest is the sum of the keys of some partitions. It walks all keys at once; see Digester.
 func (b *Book) Digest(partitions PartitionSet) (sum uint64) {
 	var bench shard.Bench
 	defer bench.Close()

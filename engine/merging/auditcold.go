@@ -2,6 +2,7 @@ package merging
 
 import (
 	"bytes"
+	"cmp"
 	"sync"
 
 	"hyperkv/shard"
@@ -35,8 +36,9 @@ func (a *audit) postpone(k *key, stub keyspace.Entry) {
 
 // ReadAudited reads some of the values that Audit has added to its needs, for the next call of Audit. It needs no turn,
 // and belongs to the goroutine that calls Audit.
-func (b *Book) ReadAudited() {
-	a, set := &b.audit, b.shard.Set()
+func (b *Book) ReadAudited() { b.audit.readCold(b.shard.Set()) }
+
+func (a *audit) readCold(set *shard.Set) {
 	set.LongAhead()
 	var reading sync.WaitGroup
 	defer reading.Wait()
@@ -72,12 +74,17 @@ func (b *Book) auditCold(needs *shard.Needs) {
 		}
 		return
 	}
+	a.sumCold(b, (*partition).auditedSum)
+}
+
+// sumCold adds the keys that were read to the sums of their partitions, where those are not nil.
+func (a *audit) sumCold(b *Book, sumOf func(*partition) *runningSum) {
 	var bench shard.Bench
 	defer bench.Close()
 	for i := range a.cold[:a.read] {
 		c := &a.cold[i]
-		audited := &c.partition.audited
-		if audited.changes != c.partition.changes {
+		all := sumOf(c.partition)
+		if all == nil {
 			continue
 		}
 		k := b.open(c.database, c.stub.Name, c.partition)
@@ -86,15 +93,14 @@ func (b *Book) auditCold(needs *shard.Needs) {
 		switch {
 		case !e.Exists() || !e.IsStub():
 			sum, c.err = k.sumOf(e, nil), nil
-		case c.err == nil:
+		case c.err == nil && c.preview.Type == e.Type(): // or else the key has been replaced meanwhile
 			sum, c.err = k.sumPreview(e, &c.preview, &bench)
 		}
 		if isCorrupt(c.err) {
 			k.seekCopy(c.err)
 		}
-		if audited.add(typeOf(e), sum); c.err != nil {
-			audited.changes = 0 // no partition has that, so this walk gives it no digest
-		}
+		all.add(typeOf(e), sum)
+		all.err = cmp.Or(all.err, c.err)
 	}
 	clear(a.cold[:a.read])
 	a.cold, a.read = a.cold[a.read:], 0

@@ -5,7 +5,6 @@ import (
 	"hyperkv/engine/hyperloglog"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/engine/merging"
-	"hyperkv/internal/slot"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -41,7 +40,7 @@ var Family = engine.Family{Name: "crdt", Commands: []engine.Command{{
 	Summary: "Resumes replication with another site.",
 	Since:   since, Complexity: "O(1)", Syntax: "site:integer",
 }, {
-	Name: "CRDT.DIGEST", Arity: -1, Run: digest, Scope: engine.ScopeAll, Merge: engine.MergeSum,
+	Name: "CRDT.DIGEST", Arity: -1, Start: startDigest, Run: digest, Scope: engine.ScopeAll, Merge: engine.MergeSum,
 	Check: func(args [][]byte) error { _, err := partitionsOf(args); return err },
 	Flags: engine.Admin | engine.Read | engine.Long | engine.NoScript, Categories: "-crdt",
 	Summary: "Returns a checksum of all keys or of one partition, which is equal at sites that have converged.",
@@ -155,47 +154,12 @@ func pause(paused bool) func(*engine.Context) error {
 	}
 }
 
-// CRDT.DIGEST [partition]
-func digest(c *shard.Call) error {
-	partitions, err := partitionsOf(c.Args)
-	if err != nil {
-		return err
-	}
-	if !isSite(c) {
-		return errNoSite
-	}
-	var sum uint64
-	for _, s := range c.Shards() {
-		if b, leads := s.Scribe().(*merging.Book); leads {
-			sum += b.Digest(partitions)
-		}
-	}
-	return c.Reply.Int(int64(sum))
-}
-
 // isSite says that the server has a site_id, or leads for a cluster that is a site all the same.
-func isSite(c *shard.Call) bool { return c.Set().Router.ByPartition() || c.Set().Scribed() }
-
-func partitionsOf(args [][]byte) (set merging.PartitionSet, err error) {
-	first, last := int64(0), int64(slot.Partitions-1)
-	if len(args) > 2 {
-		return set, resp.ErrSyntax
-	} else if len(args) == 2 {
-		var ok bool
-		if first, ok = resp.ParseInt(args[1]); !ok || first < 0 || first > last {
-			return set, errPartition
-		}
-		last = first
-	}
-	for number := first; number <= last; number++ {
-		set.Add(int(number))
-	}
-	return set, nil
-}
+func isSite(set *shard.Set) bool { return set.Router.ByPartition() || set.Scribed() }
 
 // CRDT.DEBUG key
 func debug(c *shard.Call) error {
-	if !isSite(c) {
+	if !isSite(c.Set()) {
 		return errNoSite
 	}
 	b, leads := c.Set().Of(c.Key(), shard.Hash(c.Key())).Scribe().(*merging.Book)

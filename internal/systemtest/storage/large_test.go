@@ -261,6 +261,9 @@ func TestColdAndWarmDigestsAreEqual(t *testing.T) {
 	if n := s.during(loads, func() { s.expect("CRDT.DIGEST", warm) }); n != 0 {
 		t.Errorf("the digest has loaded %d values", n)
 	}
+	if n := s.during(blocking, func() { s.expect("CRDT.DIGEST", warm) }); n != 0 {
+		t.Errorf("the digest has read %d values under the turn", n)
+	}
 }
 
 // One site has its values on disk, the other in memory. They must not find that they differ.
