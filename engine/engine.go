@@ -117,6 +117,8 @@ type Engine struct {
 
 	// writesRefused is why no command may change anything, nil as a rule.
 	writesRefused atomic.Pointer[resp.Error]
+	// siteRefusal is that of RefuseWritesOfSite.
+	siteRefusal atomic.Pointer[resp.Error]
 	// growthRefused is the same for commands that may need more room.
 	growthRefused atomic.Pointer[resp.Error]
 	diskRoom      diskRoom

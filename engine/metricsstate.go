@@ -13,7 +13,7 @@ func (m metricsWriter) keeping(e *Engine, stats *shard.Stats) {
 	shots := &state.Snapshots
 	_, loading := e.Loading()
 	m.flag("hyperkv_loading", "Whether a dataset is being loaded.", loading)
-	m.flag("hyperkv_writes_refused", "Whether writes are refused because they cannot be kept.", e.writesRefused.Load() != nil || e.DiskIsFull())
+	m.flag("hyperkv_writes_refused", "Whether writes are refused because they cannot be kept.", e.writesRefused.Load() != nil || e.siteRefusal.Load() != nil || e.DiskIsFull())
 	m.flag("hyperkv_log_enabled", "Whether writes are kept in a log.", state.Log)
 	m.single("hyperkv_log_bytes", "gauge", "The size of the log.", float64(state.Bytes))
 	m.single("hyperkv_log_delayed_syncs_total", "counter", "Times that writes have waited because the disk was behind.", float64(state.Delayed))

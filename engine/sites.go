@@ -1,5 +1,7 @@
 package engine
 
+import "hyperkv/resp"
+
 // Sites are the other sites of a server that is one. Safe for concurrent use; no method blocks.
 type Sites interface {
 	Status() SiteStatus
@@ -39,3 +41,6 @@ func (e *Engine) Sites() Sites {
 	}
 	return nil
 }
+
+// RefuseWritesOfSite refuses the writes of clients, which would reach no other site, until it is called with nil.
+func (e *Engine) RefuseWritesOfSite(refusal *resp.Error) { e.siteRefusal.Store(refusal) }

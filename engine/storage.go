@@ -43,6 +43,9 @@ func (e *Engine) writeRefusal(grows bool) *resp.Error {
 	if refusal := e.storageOutage.Load(); refusal != nil {
 		return refusal
 	}
+	if refusal := e.siteRefusal.Load(); refusal != nil {
+		return refusal
+	}
 	if refusal := e.writesRefused.Load(); refusal != nil || !grows {
 		return refusal
 	}

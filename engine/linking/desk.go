@@ -79,6 +79,7 @@ func (d *Desk) End() {
 	d.book.End()
 	d.book = nil
 	s := d.site
+	defer s.reviewDuplicate()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.desks = slices.DeleteFunc(s.desks, func(other *Desk) bool { return other == d })
@@ -155,6 +156,9 @@ func (d *Desk) keep() {
 			d.publish(b, peers, configured)
 			a.stale, reissues = !b.Audited(), b.Reissue()
 		})
+		if ticks%advanceTicks == 0 {
+			d.site.reviewDuplicate()
+		}
 		if reissues {
 			d.steps(time.Now().Add(sweepTime), (*merging.Book).Reissue)
 		}
@@ -274,6 +278,7 @@ func (d *Desk) connect(site int) (done bool) {
 	}
 	if d.setContact(site, found); d.ctx.Err() == nil {
 		d.site.peers.tell(site, err)
+		d.site.reviewDuplicate()
 	}
 	return false
 }

@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"hyperkv/cluster/sitelink"
+	"hyperkv/resp"
 )
 
 // Two servers with one site_id would both be sent changes, and the reports of either would count as the site's
@@ -24,6 +26,8 @@ import (
 //
 // A caller is a duplicate if another instance answers now at the site's addresses. While nobody answers there, the
 // caller is let in, since a link may work in one direction only; it is disconnected when another instance answers.
+//
+// A server that is told so refuses writes and is not ready, unless another peer takes it for the site.
 //
 // The nodes that a cluster has given up in a recovery may return, and answer at the site's addresses too. Once a later
 // recovery of a cluster has been seen, these nodes are refused in both directions.
@@ -64,6 +68,8 @@ type identity struct {
 	admitted   string // the instance of the last link, in either direction
 	callers    map[*sitelink.Conn]struct{}
 	warnedLast time.Time
+	// accusation is the peer's refusal of this server as a duplicate. It stands until a link with the peer is made.
+	accusation error
 	// recovered is the instance, without its mark, that has last shown a recovery, and recoveredAt its highest epoch.
 	recovered   string
 	recoveredAt uint64
@@ -180,6 +186,42 @@ func (ps *peers) noteAnswer(conn *sitelink.Conn) error {
 		caller.Close()
 	}
 	return nil
+}
+
+// whyDuplicate returns a peer's accusation, or nil if there is none or if some peer is linked. A node that leads nothing hears no
+// news, and leaves the question to the leaders.
+func (s *Site) whyDuplicate() (why error) {
+	unlock := s.peers.lock()
+	for site := range s.peers.all {
+		if accusation := s.peers.all[site].identity.accusation; accusation != nil {
+			why = fmt.Errorf("site %d refuses this server: %w", site, accusation)
+		}
+	}
+	unlock()
+	if desks := s.desksNow(); len(desks) == 0 || why != nil && slices.ContainsFunc(desks, (*Desk).isLinked) {
+		return nil
+	}
+	return why
+}
+
+func (d *Desk) isLinked() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, p := range d.peers {
+		if !p.linked.IsEmpty() {
+			return true
+		}
+	}
+	return false
+}
+
+// reviewDuplicate has writes refused by whyDuplicate.
+func (s *Site) reviewDuplicate() {
+	var refusal *resp.Error
+	if why := s.whyDuplicate(); why != nil {
+		refusal = new(resp.Error("MISCONF " + why.Error()))
+	}
+	s.engine.RefuseWritesOfSite(refusal)
 }
 
 // warnOfDuplicate logs a refused duplicate, at most once a minute for a site.

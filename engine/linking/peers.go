@@ -85,7 +85,7 @@ func (ps *peers) lock() (unlock func()) {
 		addresses := config.SitePeers(setting)
 		for site := range ps.all {
 			if p := &ps.all[site]; !slices.Equal(p.addresses, addresses[site]) {
-				p.addresses, p.alive = addresses[site], time.Now()
+				p.addresses, p.alive, p.identity.accusation = addresses[site], time.Now(), nil
 				p.end(errElsewhere)
 			}
 		}
@@ -265,7 +265,7 @@ func (ps *peers) tell(site int, err error) {
 	defer ps.lock()()
 	switch p := &ps.all[site]; {
 	case err == nil:
-		if p.trouble != "" {
+		if p.identity.accusation = nil; p.trouble != "" {
 			ps.log.Info("a site is connected again", "site", site)
 		}
 		p.trouble, p.troubleStands = "", time.Time{}
@@ -273,7 +273,7 @@ func (ps *peers) tell(site int, err error) {
 		if !strings.Contains(p.trouble, duplicateCause) {
 			ps.log.Warn("a site is not connected", "site", site, "err", err)
 		}
-		p.trouble, p.troubleStands = err.Error(), time.Now().Add(3*retryMax)
+		p.trouble, p.troubleStands, p.identity.accusation = err.Error(), time.Now().Add(3*retryMax), err
 	case time.Now().After(p.troubleStands):
 		if p.trouble == "" {
 			ps.log.Warn("a site is not connected", "site", site, "err", err)

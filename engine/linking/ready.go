@@ -36,6 +36,9 @@ var errCopying = errors.New("the site is receiving its first copy of the data")
 
 // Ready returns why clients are better sent to another site, or nil.
 func (s *Site) Ready() error {
+	if err := s.whyDuplicate(); err != nil {
+		return err
+	}
 	for _, d := range s.desksNow() {
 		d.mu.Lock()
 		err := d.unready

@@ -45,6 +45,8 @@ func TestSecondServerWithSameSiteIDIsRefused(t *testing.T) {
 	one.do("SET k v")
 	two.awaitReply(`"v"`, "GET", "k")
 	testkit.Expect(t, duplicate, "(nil)", "GET", "k")
+	duplicate.awaitReply("MISCONF site 1 refuses this server", "SET", "lost", "v")
+	two.do("SET kept v")
 
 	_, port, _ := strings.Cut(duplicate.server.Addr, ":")
 	said, _ := systemtest.Run(t, "doctor", "--port", port) // it fails if it finds a problem
@@ -63,6 +65,19 @@ func TestDuplicateIsDisconnectedWhenTheSiteAnswers(t *testing.T) {
 	two.start()
 	duplicate.awaitReply(duplicateCause+two.address, "CRDT.STATUS")
 	two.awaitReply(`"v"`, "GET", "k")
+}
+
+// A site moves to another machine, and its peer is told so late.
+func TestDuplicateTakesWritesOnceItIsTheSite(t *testing.T) {
+	one, two, moved := sitesWithDuplicate(t)
+	two.start()
+	one.start()
+	moved.start()
+	moved.awaitReply("MISCONF", "DEL", "k")
+	testkit.Must(t, one, "CONFIG", "SET", "site-peers", "2="+moved.address)
+	moved.awaitReply("OK", "SET", "k", "v")
+	one.awaitReply(`"v"`, "GET", "k")
+	two.awaitReply("MISCONF", "DEL", "other")
 }
 
 func TestRestartedSiteIsNoDuplicate(t *testing.T) {
