@@ -214,7 +214,8 @@ func OfSite(dir string) (bool, error) {
 		return tiering.HasLedger(name, filepath.Join(dir, datadir.Backend))
 	}
 	all, _, _ := snapshots.List(disk.Reading{}, filepath.Join(dir, datadir.Snapshots)) // a start says what is wrong
-	return len(all) > 0 && all[0].ByPartition || journal.ByPartition(disk.Reading{}, filepath.Join(dir, datadir.Journal)), nil
+	byPartition, _ := journal.LastByPartition(disk.Reading{}, filepath.Join(dir, datadir.Journal))
+	return byPartition || len(all) > 0 && all[0].ByPartition, nil
 }
 
 // Unload takes the data directory, is Play, and makes a snapshot what a start builds on, in the place of the backend.

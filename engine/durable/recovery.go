@@ -204,6 +204,11 @@ func (d *Data) Prepare() error {
 	} else if err = cmp.Or(origin.RequireMatching(d.o.Config.DataDir), d.files.Adopt(), d.findRedisFiles()); err == nil {
 		err = d.openBackend()
 	}
+	if err == nil {
+		if err = d.requireSiteID(); err != nil {
+			err = errors.Join(err, d.backend.Close())
+		}
+	}
 	if err != nil {
 		d.claim.Release()
 		d.closeHome()

@@ -107,7 +107,10 @@ func Open(o Options) (_ *Dataset, err error) {
 	}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.node = node.New(d.nodeOptions(card))
-	if err = d.leaveLoneCluster(card); err == nil {
+	if err = d.requireSiteID(); err == nil {
+		err = d.leaveLoneCluster(card)
+	}
+	if err == nil {
 		d.shards, err = d.node.Probe()
 	}
 	if err == nil {

@@ -112,6 +112,16 @@ func (s *state) adoptSite(site topology.Site) {
 	s.exclusive(func(*shard.Call) { s.setSite(site) })
 }
 
+// requireSiteID refuses a node of a site that has only lost its setting. If all nodes had, the cluster would drop its ledger.
+func (d *Dataset) requireSiteID() error {
+	if t := d.files.known; t != nil && t.Site.ID != 0 {
+		if self := t.Node(d.node.ID()); self != nil && self.Site != 0 {
+			return d.o.Config.RefusalOfFormerSite()
+		}
+	}
+	return nil
+}
+
 // tellOfSite logs what is new about it in a topology.
 func (d *Dataset) tellOfSite(old, t *topology.Topology) {
 	switch own := int(d.o.Params.Int("site_id")); {

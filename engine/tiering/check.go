@@ -113,7 +113,12 @@ func HasLedger(name, dir string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(state.Databases)), func(number int) bool { return number >= shard.LedgerFirst }), nil
+	return state.HasLedger(), nil
+}
+
+// HasLedger reports whether the checkpoint is that of a site.
+func (s *State) HasLedger() bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.Databases)), func(number int) bool { return number >= shard.LedgerFirst })
 }
 
 func openToRead(name, dir string) (backend.Backend, error) {

@@ -288,7 +288,7 @@ func ownKeys() []Key {
 			Meaning: "Host and port of the Redis or HyperKV primary to replicate. REPLICAOF changes it at runtime."},
 
 		{Name: "site_id", Section: secSites, Default: "0", Immutable: true, syntax: integer{max: math.MaxUint8},
-			Meaning: "Unique number of this site in active-active replication, from 1. 0 disables active-active replication."},
+			Meaning: "Unique number of this site in active-active replication, from 1. 0 disables active-active replication; a former site needs an explicit 0."},
 		{Name: "site_peers", Section: secSites, syntax: sitePeers{},
 			Meaning: "All other sites, each as `number=host:site_port`. If a site is a cluster, list every node."},
 		{Name: "site_port", Section: secSites, Default: "0", Immutable: true, syntax: portNumber,

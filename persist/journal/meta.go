@@ -155,10 +155,11 @@ func readMeta(d disk.Disk, dir string) (*meta, error) {
 	return m, nil
 }
 
-// ByPartition says that the last generation of a journal is, as far as that can be read.
-func ByPartition(d disk.Disk, dir string) bool {
+// LastByPartition reports whether the last generation of a journal is ByPartition. known is false if none can be read.
+func LastByPartition(d disk.Disk, dir string) (byPartition, known bool) {
 	m, err := readMeta(d, dir)
-	return err == nil && len(m.Generations) > 0 && m.last().ByPartition
+	known = err == nil && len(m.Generations) > 0
+	return known && m.last().ByPartition, known
 }
 
 // newMeta makes a journal of nothing. Logs without their meta are not adopted.

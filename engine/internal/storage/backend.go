@@ -58,6 +58,12 @@ func (b *Backend) Name() string {
 // Resumed reports whether the backend had the dataset when it was opened.
 func (b *Backend) Resumed() bool { return b != nil && b.resumed }
 
+// HasLedger reports whether the last checkpoint of a Resumed backend is that of a site. Load reports what cannot be read.
+func (b *Backend) HasLedger() bool {
+	state, err := b.store.Last()
+	return err == nil && state.HasLedger()
+}
+
 // Size is the sum of what Load is going to report as progress.
 func (b *Backend) Size() int64 {
 	if !b.Resumed() {

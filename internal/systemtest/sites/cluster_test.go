@@ -2,6 +2,7 @@ package sites
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,7 +50,7 @@ func (c cluster) restart(flags []string, nodes ...int) *topology.Topology {
 		c.Start(c.t, i, flags...)
 		c.Await(c.t, "the node's card", func(s *topology.Status) bool {
 			n, _ := s.Topology.Find(testkit.NodeName(i))
-			return (n.Site != 0) == (flags != nil) && s.Settled()
+			return (n.Site != 0) == slices.Contains(flags, "--site-peers") && s.Settled()
 		})
 	}
 	return c.Settle(c.t).Topology
@@ -94,8 +95,15 @@ func TestClusterBecomesASiteAndNoneAndOneAgain(t *testing.T) {
 	c.client(1).await(`"6"`, "GET", "n")
 	c.agree()
 
-	// A node without site_id keeps the ledger all the same.
-	c.restart(nil, 0)
+	// A node that only lacks the setting is refused. One that is no site keeps the ledger all the same.
+	c.Nodes[0].Stop()
+	_ = c.Launch(t, 0)
+	if _, err := c.Nodes[0].Wait(patience); err != nil || !strings.Contains(c.Nodes[0].Log(), "site_id is not set") {
+		t.Fatalf("a node without its site_id is not refused: %v\n%s", err, c.Nodes[0].Log())
+	}
+	noSite := []string{"--site-id", "0"}
+	c.Start(t, 0, noSite...)
+	c.restart(noSite, 0)
 	c.tool("transfer a")
 	c.client(0).do("DEL old1", "INCR n", "RPUSH l c")
 	c.restart(c.asSite(), 0)
@@ -108,8 +116,8 @@ func TestClusterBecomesASiteAndNoneAndOneAgain(t *testing.T) {
 	if _, err := c.Nodes[0].Wait(patience); err != nil || !strings.Contains(c.Nodes[0].Log(), "its cluster is site 2") {
 		t.Fatalf("a node of another site is not refused: %v\n%s", err, c.Nodes[0].Log())
 	}
-	c.Start(t, 0)
-	if top := c.restart(nil, 1, 2); top.Site.ID != 0 {
+	c.Start(t, 0, noSite...)
+	if top := c.restart(noSite, 1, 2); top.Site.ID != 0 {
 		t.Fatalf("the cluster is still site %d", top.Site.ID)
 	}
 	c.client(0).await("is no site", "CRDT.DIGEST")

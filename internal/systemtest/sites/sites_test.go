@@ -211,7 +211,9 @@ func TestOnForExistingDataAndOffAndOnAgain(t *testing.T) {
 	agree(b, a)
 	b.kill()
 
-	b.startWith(alone)
+	b.startWith(append(alone, "--site-id", "0"))
+	b.kill()
+	b.startWith(alone) // the snapshot is still the site's
 	testkit.Expect(t, b, "(integer) 1002", "DBSIZE")
 	b.await("crdt_enabled:0", "INFO", "crdt")
 	b.do("RPUSH l x", "SET off v")
@@ -222,6 +224,26 @@ func TestOnForExistingDataAndOffAndOnAgain(t *testing.T) {
 	agree(b, a)
 	testkit.Expect(t, a, "(integer) 4", "LLEN", "l")
 	testkit.Expect(t, a, "(integer) 1004", "DBSIZE")
+}
+
+func TestStartThatOnlyLacksTheSiteIDIsRefused(t *testing.T) {
+	for _, keeping := range []string{"", "--aof-enabled=no", "--storage-backend=lmdb", "--storage-backend=lmdb --aof-enabled=no"} {
+		t.Run(keeping, func(t *testing.T) {
+			s, flags := newSites(t, 2)[0], strings.Fields(keeping)
+			s.start(flags...)
+			s.do("SET k v")
+			metadata := testkit.Ask(t, s, "CRDT.DEBUG", "k")
+			s.server.Stop()
+			out, code := systemtest.Run(t, append([]string{"serve", "--port", "0", "--unixsocket", t.TempDir() + "/s", "--metrics-port", "0", "--data-dir", s.dir}, flags...)...)
+			if code == 0 || !strings.Contains(out, "site_id is not set") {
+				t.Errorf("exit code %d: %s", code, out)
+			}
+			s.start(flags...)
+			if after := testkit.Ask(t, s, "CRDT.DEBUG", "k"); after != metadata {
+				t.Errorf("the metadata was %s, and is %s", metadata, after)
+			}
+		})
+	}
 }
 
 func TestReturnFromAnOldBackup(t *testing.T) {

@@ -1,0 +1,13 @@
+package config
+
+import "fmt"
+
+// RefusalOfFormerSite returns the error for a start on a site's data_dir, and nil if site_id is set, if only to 0. Data that has lost
+// its CRDT metadata counts as new writes when it becomes a site again.
+func (c *Config) RefusalOfFormerSite() error {
+	if c.Origin("site_id").Layer != LayerDefault {
+		return nil
+	}
+	return Invalid(fmt.Errorf("data_dir %s is that of an active-active site, and site_id is not set: set site_id and site_peers as before. "+
+		"To make the server standalone for good, set site_id to 0", c.DataDir))
+}
