@@ -24,10 +24,26 @@ type Survey struct {
 	annexes bool     // see KeepsStreamAnnexes
 	members []member // none for a single server
 	doubt   error    // why it is not known whether it is one
+	lacks   []string // see LacksModule
 }
 
 // IsHyperKV reports whether the server can keep all that another HyperKV has.
 func (s *Survey) IsHyperKV() bool { return s.own }
+
+// moduleCommands has a command of each module whose values HyperKV has, by rdb.ModuleType.Module. Any user may ask for a command, but not
+// for the list of modules.
+var moduleCommands = map[string]string{"ReJSON": "JSON.GET", "bf": "BF.ADD", "search": "FT.SUGADD"}
+
+// LacksModule reports whether the server has said that it does not know the commands of a module.
+func (s *Survey) LacksModule(name string) bool { return slices.Contains(s.lacks, name) }
+
+func (s *Survey) askForModules(c *client.Conn) {
+	for name, command := range moduleCommands {
+		if info, _ := c.Do("COMMAND", "INFO", command); len(info.Elems) == 1 && info.Elems[0].Null { // a refusal says nothing
+			s.lacks = append(s.lacks, name)
+		}
+	}
+}
 
 // A member is a line of CLUSTER NODES.
 type member struct {
@@ -58,6 +74,9 @@ func (s *Survey) ask(c *client.Conn) error {
 	}
 	s.runID, s.own = field(info.Text(), "run_id"), field(info.Text(), "server_name") == "hyperkv"
 	s.annexes, s.silent = keepsAnnexes(info.Text()), err != nil
+	if !s.own {
+		s.askForModules(c)
+	}
 	mode := cmp.Or(field(info.Text(), "redis_mode"), field(info.Text(), "server_mode"))
 	if mode == "" { // every user may say HELLO
 		hello, _ := c.Do("HELLO", "2")

@@ -95,7 +95,7 @@ func Import(ctx context.Context, o ImportOptions) error {
 	if why := server.Unflushed(); why != nil {
 		r.note("the libraries of functions were not deleted: %s answers FUNCTION FLUSH with %q", o.To.Host, why)
 	}
-	target := r.count(r.countLosses(server, capacityOf(to)))
+	target := r.countLosses(r.count(server), capacityOf(to))
 	for _, s := range sources {
 		if err = s.Copy(ctx, target); err != nil {
 			break

@@ -13,6 +13,8 @@ type capacity struct {
 	memberTTLs bool
 	// restoredBytesMax is the size above which a value is built by commands, which cannot name a deleted entry of a stream.
 	restoredBytesMax int
+	// lacksModule, if set, reports whether the values of a module are refused.
+	lacksModule func(name string) bool
 }
 
 // formats has the capacity of each format of an export. An RDB file for Valkey has the TTLs of members too, but not for Valkey.
@@ -24,10 +26,10 @@ var formats = map[string]capacity{
 }
 
 func capacityOf(s *migrate.Survey) capacity {
-	return capacity{annexes: s.KeepsStreamAnnexes(), memberTTLs: s.IsHyperKV(), restoredBytesMax: migrate.RestoreBytesMax}
+	return capacity{annexes: s.KeepsStreamAnnexes(), memberTTLs: s.IsHyperKV(), restoredBytesMax: migrate.RestoreBytesMax, lacksModule: s.LacksModule}
 }
 
-// countLosses wraps a target of some capacity, and counts the keys that do not arrive whole.
+// countLosses wraps a target of some capacity, and counts the keys that do not arrive, or not whole.
 func (r reporter) countLosses(t migrate.Target, c capacity) migrate.Target {
 	return &lossyTarget{Target: t, capacity: c, losses: r.losses}
 }
@@ -41,6 +43,10 @@ type lossyTarget struct {
 // Key implements migrate.Target.
 func (t *lossyTarget) Key(k *rdb.Key, raw []byte) error {
 	value := rdb.RawPayload(k.Type, raw)
+	if m := value.Module(); m != nil && t.lacksModule != nil && t.lacksModule(m.Module) {
+		t.losses.AddKey(k, m.Values+", without the "+m.Module+" module")
+		return nil
+	}
 	if !t.annexes && value.HasAnnex() {
 		t.losses.AddKey(k, rdb.AnnexesLeftOut)
 	}

@@ -9,6 +9,7 @@ import (
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
+	"hyperkv/migrate"
 	"hyperkv/resp"
 )
 
@@ -70,4 +71,22 @@ func TestAnImportLeavesNothingOutUnasked(t *testing.T) {
 	f(books, "", "1")
 	f(strings.Replace(books, "TEXT", "TAG", 1), "already exists", "1")
 	f(strings.Replace(books, "book:", "film:", 1), "already exists", "1")
+}
+
+func TestAnImportIntoARedisWithoutModulesStopsBeforeItWrites(t *testing.T) {
+	redis := testkit.StartRedis8(t)
+	c := testkit.Connect(t, redis)
+	path := writeSource(t, "appendonly.aof", commands("SET a v", "JSON.SET doc $ 1", "BF.ADD seen x", "TDIGEST.CREATE times", "FT.SUGADD words w 1", "SET z v"))
+	o := ImportOptions{Paths: []string{path}, To: migrate.Address{Host: redis.Addr}, Messages: io.Discard}
+	err := Import(t.Context(), o)
+	for _, key := range []string{"doc", "seen", "times", "words"} {
+		if !strings.Contains(fmt.Sprint(err), `"`+key+`"`) {
+			t.Errorf("%s is not named: %v", key, err)
+		}
+	}
+	testkit.Expect(t, c, "(integer) 0", "DBSIZE")
+	if o.SkipUnsupported = true; Import(t.Context(), o) != nil {
+		t.Error("the import fails, though it may skip")
+	}
+	testkit.Expect(t, c, "(integer) 2", "DBSIZE")
 }
