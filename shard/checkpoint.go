@@ -19,6 +19,11 @@ type checkpoint struct {
 	next, last uint64
 	// freedBytes is about how much of the backend's values the checkpoint drops.
 	freedBytes int64
+
+	// ahead are the values that owe segments, and forcedBytes is what was handed over outside AheadSlice; see ahead.go.
+	ahead        []*aheadValue
+	forcedBytes  int64
+	inAheadSlice bool
 }
 
 // A dueDatabase has names as diskDatabase.listed has them.
@@ -38,6 +43,10 @@ type CheckpointSink interface {
 	DropSegment(number uint64, segment uint32)
 	// Drop removes a key and its value.
 	Drop(Address)
+	// BeginAhead names a new value whose segments may be written before the rest of the checkpoint.
+	BeginAhead(number uint64, t object.Type)
+	// SegmentAhead is Segment for such a value. It waits for the backend if too much is unwritten.
+	SegmentAhead(number uint64, segment uint32, bytes []byte)
 }
 
 // A FreedCounter is a CheckpointSink that is told, at the end, about how large the values and segments were that it
@@ -77,7 +86,7 @@ type Checkpoint struct {
 	bytes, held int64
 }
 
-// BeginCheckpoint begins one on all shards, each with its own sink. Each shard's CheckpointSlice is to be called
+// BeginCheckpoint begins one on all shards, each with its own sink. Each shard's CheckpointSlice, and then its AheadSlice, is to be called
 // until it has come to its end. One that does not commit is for room only: it leaves alone what the last that did has
 // stored, so that a start finds that.
 func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink) Checkpoint {
@@ -87,6 +96,7 @@ func (c *Call) BeginCheckpoint(commits bool, sink func(shard int) CheckpointSink
 	}
 	mayChange := func(number uint64) bool { return commits || number > d.committed }
 	var begun []*checkpoint
+	d.batchedBytes.Store(0)
 	for _, s := range c.shards {
 		invariant.Assert(s.disk.checkpoint == nil, "a checkpoint begins while another is taken")
 		p := &checkpoint{sink: sink(s.Index), freedBytes: s.disk.freedBytes}
@@ -190,7 +200,6 @@ func (s *Shard) CheckpointSlice(nanos int64) (more bool) {
 	if counter, counts := p.sink.(FreedCounter); counts {
 		counter.Freed(p.freedBytes)
 	}
-	s.disk.checkpoint = nil
 	return false
 }
 
@@ -210,6 +219,7 @@ func (s *Shard) takeAllOf(db *keyspace.DB) {
 			s.takeNext(due)
 		}
 	}
+	s.finishAheadOf(db)
 }
 
 // find is nil if the checkpoint is, or has nothing to take of a database.

@@ -20,7 +20,7 @@ import (
 //	 stub
 //
 // A value that changes gets a new number, and its old one is dropped. Only a large one keeps its number, and is stored
-// in the segments that have changed. This file lists what changes.
+// in the segments that have changed, unless those are many (ahead.go). This file lists what changes.
 
 // A Backend has the values that checkpoints have taken. Safe for concurrent use.
 type Backend interface {
@@ -63,6 +63,8 @@ type Segments struct {
 	Rest map[uint32][]byte
 	// paged says that leaves are left out; see paging.go.
 	paged bool
+	// chunks is nil unless Rest lies outside the Go heap; see scanned.go.
+	chunks *object.Chunks
 }
 
 // A tag is what a record knows of the disk:
@@ -106,6 +108,8 @@ type setDisk struct {
 	// takenBytes is what checkpoints have taken and the backend has not, takenHeld the same of shardDisk.heldBytes, and
 	// leasedBytes what was loaded for leases.
 	takenBytes, takenHeld, leasedBytes atomic.Int64
+	// batchedBytes is what the running checkpoint has copied of values that are stored in segments.
+	batchedBytes atomic.Int64
 	// Leases with a bulky value pass bulkyGate, and all others gate.
 	gate, bulkyGate leaseGate
 	// inUseShard has the bulky value that is in use, of inUseBytes; it is nil if there is none. See oversize.go.
@@ -129,6 +133,8 @@ type setDisk struct {
 	pendingReads, pendingBytes atomic.Int64
 	// segments is the Backend as a SegmentReader, or nil.
 	segments SegmentReader
+	// scanner is the Backend as a ValueScanner, or nil.
+	scanner ValueScanner
 	// background has the reads that the shards have begun by themselves.
 	background backgroundReads
 	// reads go to the goroutines that do them.
@@ -250,6 +256,7 @@ func (c *Call) SetBackend(b Backend) {
 	d.cached, _ = b.(CachedReader)
 	d.steps, _ = b.(StepReader)
 	d.segments, _ = b.(SegmentReader)
+	d.scanner, _ = b.(ValueScanner)
 	for range readsMax {
 		go d.read(c.set.closed)
 	}
@@ -294,7 +301,8 @@ func (backendListener) beforeChange(s *Shard, n *notice) {
 	if !e.Exists() {
 		return
 	}
-	if s.takeIfDue(e); s.undoes() {
+	s.takeIfDue(e)
+	if s.beforeAheadChanges(e, n); s.undoes() {
 		s.keepPaging(e)
 	}
 	if s.cut != nil && pagingOf(e) != nil { // while the value has its parts, which it may be about to lose
@@ -330,7 +338,11 @@ func (backendListener) beforeChange(s *Shard, n *notice) {
 	}
 }
 
-func (backendListener) beforeMove(s *Shard, n *notice) { s.takeIfDue(n.current()) }
+func (backendListener) beforeMove(s *Shard, n *notice) {
+	e := n.current()
+	s.takeIfDue(e)
+	s.beforeAheadChanges(e, n)
+}
 
 func (backendListener) beforeEdit(_ *Shard, v *Collection) {
 	v.Hold().Mark(diskOf(v.Entry().DB()).Marks(v.Entry()))

@@ -133,7 +133,8 @@ func (s *Shard) eachNeeded(needs []Need, visit func(need int, e keyspace.Entry))
 // A read is that of one value, for all who want it at the same time. Safe for concurrent use.
 type read struct {
 	Address
-	short bool // enough to be requested
+	short bool  // enough to be requested
+	bytes int64 // of the whole value
 	// paged is the type of a value that is read without its leaves, and otherwise object.None.
 	paged object.Type
 	once  sync.Once
@@ -165,7 +166,7 @@ func (d *setDisk) read(closed <-chan struct{}) {
 				d.Backend.(Requester).Request(addresses)
 			}
 			for _, r := range j.reads {
-				r.once.Do(func() { r.value, r.err = d.readValue(r.Address, r.paged) })
+				r.once.Do(func() { r.value, r.err = d.readValue(r.Address, r.bytes, r.paged) })
 			}
 			j.waiting.Done()
 		case <-closed:
@@ -174,10 +175,13 @@ func (d *setDisk) read(closed <-chan struct{}) {
 	}
 }
 
-// readValue reads a value, or only its nodes and ends; paged is as in a read.
-func (d *setDisk) readValue(at Address, paged object.Type) (Segments, error) {
+// readValue reads a value of so many bytes, or only its nodes and ends; paged is as in a read. The caller releases the Segments.
+func (d *setDisk) readValue(at Address, bytes int64, paged object.Type) (Segments, error) {
 	if paged != object.None {
 		return readPaged(d.segments, at.Number, paged)
+	}
+	if at.Parted && bytes >= scannedBytesMin && d.scanner != nil {
+		return scanValue(d.scanner, at.Number)
 	}
 	return d.ReadValue(at)
 }
@@ -373,7 +377,7 @@ func (p *leasePart) begin() {
 		at := tagOf(e).address()
 		r := d.reads[at.Number]
 		if r == nil || r.paged != object.None && paged == object.None {
-			r = &read{Address: at, short: !at.Parted && e.ValueBytes() < shortBytesMax, paged: paged}
+			r = &read{Address: at, short: !at.Parted && e.ValueBytes() < shortBytesMax, bytes: wholeBytes(e), paged: paged}
 			d.reads[at.Number] = r
 		}
 		if !mine[r] {
@@ -447,6 +451,9 @@ func (p *leasePart) load() {
 			p.loadValue(p.needs[need], e, value)
 		}
 	})
+	for _, r := range p.reads {
+		r.value.release()
+	}
 	p.forgetReads()
 }
 
@@ -582,10 +589,10 @@ func (f readFailure) Error() string {
 	return fmt.Sprintf("the value of %.64q cannot be read from the storage backend: %v", f.key, f.err)
 }
 
-// readNow reads the stored value of a key while the shard waits; paged is as in a read.
+// readNow is readValue while the shard waits.
 func (s *Shard) readNow(stub keyspace.Entry, paged object.Type) Segments {
 	s.disk.counts.readUnderTurn.Add(1)
-	value, err := s.set.disk.Load().readValue(tagOf(stub).address(), paged)
+	value, err := s.set.disk.Load().readValue(tagOf(stub).address(), wholeBytes(stub), paged)
 	if err != nil {
 		panic(readFailure{stub.Key(), err})
 	}
@@ -593,7 +600,9 @@ func (s *Shard) readNow(stub keyspace.Entry, paged object.Type) Segments {
 }
 
 func (s *Shard) loadNow(database int, hash uint64, stub keyspace.Entry, paged object.Type) keyspace.Entry {
-	e, err := s.load(database, hash, stub, s.readNow(stub, paged))
+	value := s.readNow(stub, paged)
+	defer value.release()
+	e, err := s.load(database, hash, stub, value)
 	if err != nil {
 		panic(readFailure{stub.Key(), err})
 	}
@@ -647,7 +656,9 @@ func (d DB) EachValue(s *Shard, visit func(e keyspace.Entry, v *Collection)) {
 			s.disk.counts.readUnderTurn.Add(1)
 			err = bench.ShowPaged(&stub, s.set.disk.Load().segments, visit)
 		} else {
-			err = bench.Show(&stub, s.readNow(e, object.None), visit)
+			value := s.readNow(e, object.None)
+			defer value.release()
+			err = bench.Show(&stub, value, visit)
 		}
 		if err != nil {
 			panic(readFailure{e.Key(), err})

@@ -106,13 +106,18 @@ func (s *Shard) completeIfPaged(database int, hash uint64, e keyspace.Entry) {
 // completeNow pages in all leaves of a value while the shard waits. One read of the whole value is far quicker than a read
 // of each leaf.
 func (s *Shard) completeNow(database int, hash uint64, e keyspace.Entry, g *paging) {
-	s.complete(database, hash, e, g, s.readNow(e, object.None))
+	value := s.readNow(e, object.None)
+	defer value.release()
+	s.complete(database, hash, e, g, value)
 }
 
 // complete pages in all leaves of a value. No leaf may have been paged out since the read of its segments began.
 func (s *Shard) complete(database int, hash uint64, e keyspace.Entry, g *paging, value Segments) {
 	s.pageIn(database, hash, e, func() {
-		g.marks.PageInAll(e.Type(), &fetchedHome{Collection: s.collectionOf(database, e), segments: value.Rest, hasAll: true})
+		v := s.collectionOf(database, e)
+		if err := g.marks.PageInFrom(e.Type(), &v, value.drain); err != nil {
+			panic(readFailure{g.key, err})
+		}
 	})
 	g.due = s.set.pagesOut(e)
 	s.disk.counts.loaded.Add(1)
@@ -167,8 +172,7 @@ func (v *Collection) selectPortion(p *Portion) {
 type fetchedHome struct {
 	Collection
 	segments map[uint32][]byte
-	// hasAll says that a segment which is missing is damage. Otherwise it is added to unread.
-	hasAll bool
+	// unread are the segments that were needed and missing.
 	unread []uint32
 }
 
@@ -176,7 +180,7 @@ func (h *fetchedHome) Pager() object.Pager { return h }
 
 func (h *fetchedHome) Segment(number uint32, use object.LeafUse) (segment []byte, readsAhead bool) {
 	g := h.paging
-	if segment, fetched := h.segments[number]; fetched || h.hasAll {
+	if segment, fetched := h.segments[number]; fetched {
 		if use != object.LeafScanned { // it stays absent, and the command is going to read it too
 			g.cache.add(leafKey{g, number}, segment)
 		}

@@ -48,7 +48,11 @@ func (s *Shard) storeValue(e keyspace.Entry, to *checkpoint) Address {
 	at, p := t.address(), stored.partsOf(t)
 	_, isInt := e.Int()
 	divisible := e.IsString() && !isInt || object.HasTrees(e.Type(), e.Encoding())
-	if p == nil || !divisible {
+	ahead := divisible && s.set.goesAhead(e, p)
+	if ahead && p != nil {
+		to.freedBytes += p.storedBytes
+	}
+	if p == nil || !divisible || ahead {
 		if stored.forgetParts(t); at.Number != 0 {
 			to.sink.Drop(at)
 		}
@@ -63,23 +67,32 @@ func (s *Shard) storeValue(e keyspace.Entry, to *checkpoint) Address {
 		to.freedBytes += max(p.storedBytes-bytes, 0)
 		p.takenBy, p.storedBytes = to.last, bytes
 	}
+	var owing *aheadValue
+	if ahead {
+		owing = to.beginAhead(e, at.Number)
+	}
 	var room [1 + 2*binary.MaxVarintLen64]byte
 	head := append(room[:0], byte(e.Encoding()))
 	switch {
 	case isInt:
 	case !e.IsString():
-		s.storeCollection(e, at, p, head, to.sink)
+		s.storeCollection(e, at, p, owing, head, to.sink)
 	case at.Parted:
 		to.sink.Segment(at.Number, 0, binary.AppendUvarint(append(head, 0), uint64(e.StringLen())))
-		p.storePieces(e.Bytes(), at.Number, to.sink)
+		p.storePieces(e.Bytes(), at.Number, owing, to.sink)
 	default:
 		to.sink.Segment(at.Number, 0, append(head, 0), e.Bytes())
 	}
 	return at
 }
 
-func (p *parts) storePieces(text []byte, number uint64, sink CheckpointSink) {
+// storePieces stores the pieces that have changed, or leaves all to owing unless that is nil.
+func (p *parts) storePieces(text []byte, number uint64, owing *aheadValue, sink CheckpointSink) {
 	count := piecesOf(len(text))
+	if owing != nil {
+		owing.length, owing.owed, p.pieces = len(text), slices.Repeat([]bool{true}, count), make([]bool, count)
+		return
+	}
 	for i := range max(count, len(p.pieces)) {
 		switch {
 		case i >= count:
@@ -93,7 +106,8 @@ func (p *parts) storePieces(text []byte, number uint64, sink CheckpointSink) {
 
 func piecesOf(length int) int { return (length + pieceBytes - 1) / pieceBytes }
 
-func (s *Shard) storeCollection(e keyspace.Entry, at Address, p *parts, head []byte, sink CheckpointSink) {
+// storeCollection leaves the leaves to owing, unless that is nil.
+func (s *Shard) storeCollection(e keyspace.Entry, at Address, p *parts, owing *aheadValue, head []byte, sink CheckpointSink) {
 	v := e.DB().Value(0, e)
 	head = binary.AppendUvarint(head, uint64(v.MemberDeadline()))
 	switch {
@@ -101,13 +115,19 @@ func (s *Shard) storeCollection(e keyspace.Entry, at Address, p *parts, head []b
 		if p.marks == nil {
 			p.marks = object.NewMarks()
 		}
-		p.marks.Store(v.Type(), &v, func(segment uint32, bytes []byte) {
+		put := func(segment uint32, bytes []byte) {
 			if segment == 0 {
 				sink.Segment(at.Number, 0, head, bytes)
 			} else {
 				sink.Segment(at.Number, segment, bytes)
 			}
-		}, func(segment uint32) { sink.DropSegment(at.Number, segment) })
+		}
+		if owing != nil {
+			owing.marks = p.marks
+			p.marks.StoreNodes(v.Type(), &v, put, func(segment uint32, bytes []byte) { s.putAhead(at.Number, segment, bytes) })
+		} else {
+			p.marks.Store(v.Type(), &v, put, func(segment uint32) { sink.DropSegment(at.Number, segment) })
+		}
 		s.notePageable(e, at.Number, p)
 	case object.HasTrees(v.Type(), v.Encoding()):
 		s.disk.buffer = object.AppendWhole(s.disk.buffer[:0], v.Type(), &v)
@@ -147,17 +167,16 @@ func fill(hash uint64, stub keyspace.Entry, from Segments, parted bool) (e keysp
 	switch {
 	case err != nil:
 	case t == object.String && parted:
-		return fillPieces(hash, stub, body, from.Rest)
+		return fillPieces(hash, stub, body, from)
 	case !object.HasTrees(t, encoding):
-	case parted:
+	case parted && from.paged:
 		all := map[uint32][]byte{0: body} // others may read the same segments
 		maps.Copy(all, from.Rest)
 		p = new(parts)
-		load := object.Load
-		if from.paged {
-			load = object.LoadPaged
-		}
-		body, p.marks, err = load(t, encoding, all, db.Nodes())
+		body, p.marks, err = object.LoadPaged(t, encoding, all, db.Nodes())
+	case parted:
+		p = new(parts)
+		body, p.marks, err = object.Load(t, encoding, body, from.drain, db.Nodes())
 	default:
 		body, err = object.LoadWhole(t, encoding, body, db.Nodes())
 	}
@@ -172,7 +191,8 @@ func fill(hash uint64, stub keyspace.Entry, from Segments, parted bool) (e keysp
 	return e, p, nil
 }
 
-func fillPieces(hash uint64, stub keyspace.Entry, body []byte, pieces map[uint32][]byte) (keyspace.Entry, *parts, error) {
+func fillPieces(hash uint64, stub keyspace.Entry, body []byte, from Segments) (keyspace.Entry, *parts, error) {
+	pieces := from.Rest
 	length, _ := binary.Uvarint(body)
 	if length > keyspace.StringBytesMax || len(pieces) != piecesOf(int(length)) {
 		return stub, nil, errMalformed
@@ -182,12 +202,11 @@ func fillPieces(hash uint64, stub keyspace.Entry, body []byte, pieces map[uint32
 			return stub, nil, errMalformed
 		}
 	}
-	db := stub.DB()
-	e, text := db.Resize(hash, db.Fill(hash, stub, object.Raw, nil), int(length))
-	for segment, piece := range pieces {
-		copy(text[(segment-1)*pieceBytes:], piece)
+	e, text := stub.DB().FillString(hash, stub, int(length))
+	for segment, piece := range from.drain {
+		copy(text[int(segment-1)*pieceBytes:], piece)
 	}
-	return e, &parts{pieces: make([]bool, len(pieces))}, nil
+	return e, &parts{pieces: make([]bool, piecesOf(len(text)))}, nil
 }
 
 // A Stub is a key whose value is on disk, for one who does not hold the turn.

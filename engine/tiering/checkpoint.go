@@ -98,7 +98,10 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 // take cuts, and adds to what is pending.
 func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 	e, w := s.engine, &s.writer
-	sinks := make([]sink, len(e.Shards.Shards))
+	sinks, ahead := make([]shardSink, len(e.Shards.Shards)), s.newAheadWriter()
+	for i := range sinks {
+		sinks[i].aheadWriter = ahead
+	}
 	w.deferred = a == nil
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) {
 		cut := c.BeginCheckpoint(a != nil, func(i int) shard.CheckpointSink { return &sinks[i] })
@@ -119,6 +122,12 @@ func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 			return !more
 		})
 	}
+	for _, sh := range e.Shards.Shards { // one after the other, so that the numbers ascend and a B-tree can append them
+		for more := true; more; ahead.writeIfDue() {
+			sh.Do(func() { more = sh.AheadSlice() })
+		}
+	}
+	w.pending.Append(new(ahead.take()))
 	for i := range sinks {
 		w.pending.Append(&sinks[i].batch)
 	}

@@ -1,6 +1,7 @@
 // Package tiering lets an engine have more data than memory: it is where the shards meet persist/backend.
 //
 //	shards ─► what has changed ─► one batch, with the log's position ─► backend      checkpoint.go
+//	shards ─► large values ─► small batches, ahead of that one ─────► backend      ahead.go
 //	shards ◄─ values ◄─────────────────────────────────────────────── backend      reader.go
 //	shards ◄─ the directory, at a start ◄──────────────────────────── backend      load.go
 //	                    keys of databases that were emptied go by and by            sweep.go

@@ -80,7 +80,7 @@ func unseal(k backend.Key, record []byte) ([]byte, error) {
 	return record[:at], nil
 }
 
-// A sink makes a batch of what it is given. It is the shard.CheckpointSink of one shard.
+// A sink makes a batch of what it is given.
 type sink struct {
 	batch  backend.Batch
 	buffer []byte

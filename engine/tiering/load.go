@@ -92,7 +92,7 @@ func (s *Store) loadDirectory(state *State, shards map[int]bool, progress func(b
 	if err != nil {
 		return err
 	}
-	s.sweeper = sweeper{anchored: state.Databases, live: state.Databases, wanted: found.strays}
+	s.sweeper = sweeper{anchored: state.Databases, live: state.Databases, lastNumber: max(state.LastNumber, found.highest), wanted: found.strays}
 	set.NewExclusive().Run(false, func(c *shard.Call) {
 		c.ResumeCheckpoints(shard.Checkpoint{Databases: kept, Shards: state.Shards, LastNumber: state.LastNumber}, found.highest)
 	})

@@ -38,20 +38,41 @@ func readPrefix(r backend.Reader, at shard.Address, lastSegment uint32) (value s
 	return value, nil
 }
 
-func readParted(r backend.Reader, head backend.Key, lastSegment uint32) (value shard.Segments, damage error) {
+func readParted(r backend.Reader, head backend.Key, lastSegment uint32) (value shard.Segments, err error) {
 	value.Rest = map[uint32][]byte{}
-	err := r.Iterate(backend.Values, head, func(k backend.Key, record []byte) bool {
-		if k.Number != head.Number || k.Segment > lastSegment {
-			return false
-		}
-		if record, damage = unseal(k, record); k == head {
+	err = scanParted(r, head.Number, lastSegment, func(segment uint32, record []byte) {
+		if segment == 0 {
 			value.Head = bytes.Clone(record)
 		} else {
-			value.Rest[k.Segment] = bytes.Clone(record)
+			value.Rest[segment] = bytes.Clone(record)
 		}
-		return damage == nil
 	})
-	return value, cmp.Or(err, damage)
+	return value, err
+}
+
+// scanParted shows the segments of a value up to a number, borrowed.
+func scanParted(r backend.Reader, number uint64, lastSegment uint32, visit func(segment uint32, record []byte)) error {
+	failure := errMissing // until the head has come
+	err := r.Iterate(backend.Values, backend.Key{Number: number}, func(k backend.Key, record []byte) bool {
+		if k.Number != number || k.Segment > lastSegment || failure != nil && k.Segment > 0 {
+			return false
+		}
+		if record, failure = unseal(k, record); failure == nil {
+			visit(k.Segment, record)
+		}
+		return failure == nil
+	})
+	return cmp.Or(err, failure)
+}
+
+// ScanValue implements shard.ValueScanner.
+func (s *Store) ScanValue(number uint64, visit func(segment uint32, bytes []byte)) error {
+	err := scanParted(s.backend, number, math.MaxUint32, visit)
+	if err != nil {
+		err = fmt.Errorf("value %d: %w", number, err)
+	}
+	s.noteRead(err)
+	return err
 }
 
 // ReadValue implements shard.Backend.

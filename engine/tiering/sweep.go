@@ -13,6 +13,8 @@ import (
 type sweeper struct {
 	// anchored are the identities of the last checkpoint that a start can build on, and live those and the present ones.
 	anchored, live map[uint64]int
+	// lastNumber is the highest number of those checkpoints. A higher one may be of a value that was written ahead of a pending batch.
+	lastNumber uint64
 	// wanted says that there is something to drop, from next on.
 	wanted bool
 	next   backend.Key
@@ -23,6 +25,7 @@ const sweepLooks, sweepDrops = 64 << 10, 4 << 10
 
 // learn is told of cuts that the backend has now.
 func (w *sweeper) learn(cuts []shard.Checkpoint, anchored bool) {
+	w.lastNumber = cuts[len(cuts)-1].LastNumber
 	had := map[uint64]int{}
 	maps.Copy(had, w.live)
 	for _, cut := range cuts {
@@ -49,7 +52,7 @@ func (s *Store) sweep(until time.Time) error {
 			}
 			looked++
 			if k, err := readKey(at, record); err == nil { // what is damaged may be anybody's
-				if _, lives := w.live[k.Identity]; !lives {
+				if _, lives := w.live[k.Identity]; !lives && at.Number <= w.lastNumber {
 					drops.Drop(k.Address)
 					if drops.Freed(int64(len(record))); !k.IsInt {
 						drops.Freed(k.Size)

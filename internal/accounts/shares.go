@@ -104,6 +104,7 @@ var (
 	Garbage        = share(Buffers, 32, 0, 0, refusing, "growth of a small Go heap between two collections")
 	KeptPages      = share(Buffers, 128, 0, 16*mib, refusing, "pages of freed values, which wait a tenth of a second for the next value")
 	BackendBuffers = share(Buffers, 8, 16*mib, 512*mib, never, "a backend's caches and write buffers")
+	BatchedValues  = share(Buffers, 16, mib/2, 0, never, "copies of large values in a checkpoint's batch, and again of those that are written ahead of it")
 	PageCopies     = share(Buffers, 8, 16*mib, 0, never, "pages that LMDB copies in a checkpoint")
 	LeafCaches     = share(Buffers, 64, 0, 0, never, "cached leaves of paged collections")
 	CatchUp        = share(Buffers, 4, 0, 0, never, "reserve while a node or site with a backend catches up")

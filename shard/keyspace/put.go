@@ -199,6 +199,15 @@ func (d *DB) Resize(hash uint64, e Entry, n int) (Entry, []byte) {
 // resize is Resize for a value of any type, which keeps its type and encoding
 // unless it was an integer.
 func (d *DB) resize(hash uint64, e Entry, n int) (Entry, []byte) {
+	e, value, had := d.resizeUncleared(hash, e, n)
+	if n > had {
+		longcopy.Clear(value[had:])
+	}
+	return e, value
+}
+
+// resizeUncleared is resize that leaves the new bytes arbitrary and untouched. It also returns the old length.
+func (d *DB) resizeUncleared(hash uint64, e Entry, n int) (Entry, []byte, int) {
 	invariant.Assert(n >= 0 && n <= StringBytesMax, "a string beyond 512 MiB")
 	r := e.r
 	offset, length := r.keyAt()
@@ -250,11 +259,8 @@ func (d *DB) resize(hash uint64, e Entry, n int) (Entry, []byte) {
 		offset = fr.putVarint(offset+keyLength, n)
 		value := fr.bytes(offset, n)
 		longcopy.Copy(value, old)
-		if n > had {
-			longcopy.Clear(value[had:])
-		}
 		d.succeed(hash, e, fresh, at, at)
-		return fresh, value
+		return fresh, value, had
 	}
 
 	isInt := r.isInt()
@@ -276,11 +282,7 @@ func (d *DB) resize(hash uint64, e Entry, n int) (Entry, []byte) {
 	}
 	*r.byteAt(0) = kind
 	*r.byteAt(1) = form.flags() | members | d.cut
-	value := r.bytes(start, n)
-	if n > had {
-		longcopy.Clear(value[had:])
-	}
-	return e, value
+	return e, r.bytes(start, n), had
 }
 
 // SetDeadline changes when the key expires, in Unix milliseconds; 0 means never.

@@ -160,3 +160,9 @@ func (d *DB) Fill(hash uint64, stub Entry, encoding object.Encoding, value []byt
 	c := content{bytes: value, typ: stub.r.typ(), encoding: encoding}
 	return d.put(hash, stub.Key(), &c, stub.Deadline(), stub.Access())
 }
+
+// FillString is Fill for a string of n bytes, all of which the caller writes. They take memory only as they are written.
+func (d *DB) FillString(hash uint64, stub Entry, n int) (Entry, []byte) {
+	e, text, _ := d.resizeUncleared(hash, d.Fill(hash, stub, object.Raw, nil), n)
+	return e, text
+}

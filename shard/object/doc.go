@@ -77,7 +77,7 @@
 //
 //	Past       a copy-on-write view of the collection at one moment, for a snapshot (past.go)
 //	Twin       a staged copy for RENAME, MOVE and COPY: only the nodes and leaves that change are copied again (twin.go)
-//	Marks      the dirty leaves of a value over 64 KiB on disk, which the next checkpoint stores (marks.go)
+//	Marks      the dirty leaves of a value over 64 KiB on disk, which the next checkpoint stores (marks.go, owed.go)
 //	Remains    lazy-free items: trees that no collection has any more
 //
 // Commands can be undone in the same way: see undo.go.

@@ -35,13 +35,15 @@ type Marks struct {
 	absent      int // leaves; see pageout.go
 	absentBytes int64
 	undo        *marksUndo // nil unless absent leaves may come back
+
+	owed *owedLeaves // nil unless leaves have yet to be stored; see owed.go
 }
 
 // A mark is what is known of a node or leaf that is stored.
 type mark struct {
 	segment uint32
 	part
-	changed bool
+	changed, owed bool
 }
 
 // A numberRun is the numbers from one to another, both included.
@@ -144,6 +146,7 @@ func (m *Marks) release(segment uint32) {
 // touch notes that a node or leaf is about to change.
 func (m *Marks) touch(ref ds.Ref) {
 	if known, ok := m.stored[ref]; ok && !known.changed {
+		m.storeIfOwed(ref, &known)
 		known.changed = true
 		m.stored[ref] = known
 		m.changed = append(m.changed, ref)
@@ -155,6 +158,7 @@ func (m *Marks) drop(ref ds.Ref) {
 	if isAbsent(ref) {
 		m.dropAbsent(segmentOf(ref))
 	} else if known, ok := m.stored[ref]; ok {
+		m.storeIfOwed(ref, &known)
 		delete(m.stored, ref)
 		m.gone = append(m.gone, known.segment)
 	}
@@ -167,6 +171,8 @@ func (m *Marks) move(from, to ds.Ref) {
 		m.stored[to] = known
 		if known.changed {
 			m.changed = append(m.changed, to)
+		} else if known.owed {
+			m.owed.refs = append(m.owed.refs, to)
 		}
 	}
 }

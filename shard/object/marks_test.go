@@ -3,6 +3,7 @@ package object
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -90,9 +91,38 @@ func (c *storedCollection) store() (written int) {
 	return written
 }
 
+// loadSegments is Load for segments with the head, in a random order.
+func loadSegments(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) ([]byte, *Marks, error) {
+	rest := maps.Clone(segments)
+	delete(rest, headNumber)
+	return Load(t, e, segments[headNumber], maps.All(rest), to)
+}
+
+// storeAnew stores the collection over several steps, between which it changes. The disk has to have it as it was before.
+func (c *storedCollection) storeAnew(between func()) {
+	want, encoding := AppendWhole(nil, c.kind, &c.state), c.state.encoding
+	c.marks, c.disk = NewMarks(), map[uint32][]byte{}
+	put := func(segment uint32, p []byte) {
+		if c.disk[segment] != nil {
+			c.t.Fatalf("segment %d is stored twice", segment)
+		}
+		c.disk[segment] = bytes.Clone(p)
+	}
+	c.marks.StoreNodes(c.kind, &c.state, put, put)
+	for between(); c.marks.StoreOwed(len(want) / 3); {
+		between()
+	}
+	var other ds.Arena
+	defer other.Close()
+	root, _, err := loadSegments(c.kind, encoding, c.disk, &other)
+	if err != nil || !bytes.Equal(AppendWhole(nil, c.kind, &Loose{encoding: encoding, root: root, nodes: &other}), want) {
+		c.t.Fatal("the disk has something else than the collection had: ", err)
+	}
+}
+
 // load loads what is on disk, which has to be the collection, byte by byte.
 func (c *storedCollection) load(to *ds.Arena) (Loose, *Marks) {
-	root, marks, err := Load(c.kind, c.state.encoding, c.disk, to)
+	root, marks, err := loadSegments(c.kind, c.state.encoding, c.disk, to)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -136,7 +166,6 @@ func (c *storedCollection) sweep() {
 
 // relocate adds a slab of each size that is nearly empty, and moves the collection there.
 func (c *storedCollection) relocate(between func()) {
-	c.store()
 	var ballast, kept []ds.Ref
 	for _, size := range c.sizes() {
 		for slabs, mapped := 0, c.arena.Stats().Mapped; slabs < 2; {
@@ -340,9 +369,14 @@ func storeEpisode(t *testing.T, kind int, seed uint64) (moves int) {
 		case 3:
 			undo()
 		case 4:
+			c.store()
 			c.relocate(change)
 		case 5:
 			c.reload()
+		case 6:
+			c.storeAnew(func() { c.undone(change); c.withPast(change) })
+		case 7:
+			c.storeAnew(func() { c.relocate(change) })
 		}
 		if change(); r.IntN(3) == 0 {
 			c.sweep()

@@ -1,6 +1,10 @@
 package object
 
 import (
+	"iter"
+	"maps"
+	"slices"
+
 	"hyperkv/internal/invariant"
 	"hyperkv/shard/ds"
 )
@@ -157,16 +161,22 @@ func (c *Cursor) readAbsent(p Pager, kind leafKind, use LeafUse) (spare int, bod
 
 // readAlone returns the cursor's absent leaf, how much room it had to spare, and whether the Pager would read ahead.
 func (c *Cursor) readAlone(p Pager, kind leafKind, use LeafUse) (spare int, body []byte, readsAhead bool) {
-	number := segmentOf(c.Leaf())
-	segment, readsAhead := p.Segment(number, use)
-	room, body, err := openSegment(segment, number, part{leaves: kind}.kind())
-	if err == nil {
-		spare, err = leafSpare(number, kind, room, body, c.Count())
-	}
+	segment, readsAhead := p.Segment(segmentOf(c.Leaf()), use)
+	spare, body, err := c.openAbsent(segment, kind)
 	if err != nil {
 		p.Fail(err)
 	}
 	return spare, body, readsAhead
+}
+
+// openAbsent takes the segment of the cursor's absent leaf apart.
+func (c *Cursor) openAbsent(segment []byte, kind leafKind) (spare int, body []byte, err error) {
+	number := segmentOf(c.Leaf())
+	room, body, err := openSegment(segment, number, part{leaves: kind}.kind())
+	if err == nil {
+		spare, err = leafSpare(number, kind, room, body, c.Count())
+	}
+	return spare, body, err
 }
 
 // readAheadLeaves is how far a Pager is told to read ahead. It may do less.
@@ -223,6 +233,41 @@ func (m *Marks) PageInAll(t Type, h PagedHome) {
 			}
 		}
 	}
+}
+
+// PageInFrom is PageInAll from the segments of the stored value. They come in any order, and each is borrowed until the next.
+func (m *Marks) PageInFrom(t Type, h reading, segments iter.Seq2[uint32, []byte]) error {
+	type place struct{ tree, rank int }
+	places := make(map[uint32]place, m.absent)
+	for i := range layouts[t].pagedTrees {
+		tree, rank := LoadTree(h.Nodes(), h.Root()[i*TreeStateBytes:]), 0
+		for c := tree.First(); c.Valid(); c.Next() {
+			if isAbsent(c.Leaf()) {
+				places[segmentOf(c.Leaf())] = place{i, rank}
+			}
+			rank += c.Count()
+		}
+	}
+	for number, segment := range segments {
+		at, absent := places[number]
+		if !absent {
+			continue
+		}
+		state, kind := h.Root()[at.tree*TreeStateBytes:], leavesOf(t, at.tree)
+		tree := LoadTree(h.Nodes(), state)
+		c, _ := tree.AtRank(at.rank)
+		spare, body, err := c.openAbsent(segment, kind)
+		if err != nil {
+			return err
+		}
+		c.install(m, kind, spare, body)
+		tree.Save(state)
+		delete(places, number)
+	}
+	if len(places) > 0 {
+		return damaged(slices.Min(slices.Collect(maps.Keys(places))), "is missing")
+	}
+	return nil
 }
 
 // ScanAbsent reads each absent leaf of a collection, to find out whether that can be done.

@@ -244,7 +244,7 @@ func (h *selectedHome) wantOverlayToLoad(t *testing.T, kind Type, model Home, is
 	}
 	var arena ds.Arena
 	defer arena.Close()
-	root, _, err := Load(kind, h.encoding, segments, &arena)
+	root, _, err := loadSegments(kind, h.encoding, segments, &arena)
 	if err != nil || contentsOf(kind, &Loose{encoding: h.encoding, root: root, nodes: &arena}) != contentsOf(kind, model) {
 		t.Fatalf("%v, or the overlay has other contents", err)
 	}

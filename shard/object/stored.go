@@ -49,6 +49,9 @@ func (p part) below() part { return part{p.leaves, p.height - 1} }
 // kind is the part as a segment has it.
 func (p part) kind() byte { return byte(p.leaves)<<4 | p.height }
 
+// isLeafKind reports whether the kind of a segment has the height 0.
+func isLeafKind(kind byte) bool { return kind&15 == 0 }
+
 // AppendWhole appends a collection that has trees as one record, which is all its segments.
 func AppendWhole(dst []byte, t Type, h reading) []byte {
 	w := segmentWriter{arena: h.Nodes(), out: dst}
@@ -66,6 +69,8 @@ type segmentWriter struct {
 	marks *Marks
 	put   func(segment uint32, bytes []byte)
 	last  uint32 // the last number that was given, without marks
+	// owes says that plain leaves are left to Marks.StoreOwed.
+	owes bool
 	// stored, if set, returns the segment of a leaf that is not to be written.
 	stored func(ref ds.Ref) (segment uint32, ok bool)
 }
@@ -112,7 +117,11 @@ func (w *segmentWriter) segment(ref ds.Ref, p part) (number uint32) {
 	} else {
 		number = w.marks.add(ref, p)
 	}
-	w.write(number, ref, p)
+	if w.owes && p.height == 0 && !p.leaves.nests() {
+		w.marks.owe(ref, number, p)
+	} else {
+		w.write(number, ref, p)
+	}
 	return number
 }
 
@@ -141,9 +150,12 @@ func (w *segmentWriter) writeNode(number uint32, n node, p part) {
 func (w *segmentWriter) writeLeaf(number uint32, ref ds.Ref, p part) {
 	leaf, inner := leafBytes(w.arena, nil, ref), p.leaves.inner()
 	var tops [innerTreesMax]uint32
+	owes := w.owes
+	w.owes = false
 	for i, leaves := range inner {
 		tops[i] = w.top(leaf[i*TreeStateBytes:], leaves)
 	}
+	w.owes = owes
 	room := 0
 	if !ds.IsLarge(ref) {
 		room = w.arena.Room(ref)

@@ -6,10 +6,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"slices"
 
+	"hyperkv/internal/longcopy"
 	"hyperkv/shard/ds"
 )
 
@@ -33,11 +35,46 @@ func LoadWhole(t Type, e Encoding, record []byte, to *ds.Arena) (root []byte, er
 	return l.load(t, e)
 }
 
-// Load is LoadWhole for all segments that Marks.Store has left, which it only reads. It also returns
-// their Marks, with nothing changed.
-func Load(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []byte, m *Marks, err error) {
-	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments))}
+// Load is LoadWhole for the head and the other segments that Marks.Store has left. Those come in any order, and each is borrowed
+// until the next. It also returns their Marks, with nothing changed.
+func Load(t Type, e Encoding, head []byte, rest iter.Seq2[uint32, []byte], to *ds.Arena) (root []byte, m *Marks, err error) {
+	l := loader{arena: to, left: map[uint32][]byte{headNumber: head}, placed: map[uint32]placedLeaf{}}
+	for number, segment := range rest {
+		if err := l.place(number, segment); err != nil {
+			l.free()
+			return nil, nil, err
+		}
+	}
+	l.made = make([]loaded, 0, len(l.left)+len(l.placed))
 	return l.loadMarked(t, e)
+}
+
+// A placedLeaf is in the arena before its node is known.
+type placedLeaf struct {
+	ref  ds.Ref
+	kind byte
+}
+
+// place copies a leaf to the arena, and keeps any other segment.
+func (l *loader) place(number uint32, segment []byte) error {
+	if len(segment) < segmentHeader || !isLeafKind(segment[segmentKindAt]) {
+		l.left[number] = bytes.Clone(segment)
+		return nil
+	}
+	kind := segment[segmentKindAt]
+	room, body, err := openSegment(segment, number, kind)
+	if err != nil {
+		return err
+	}
+	spare, err := leafSpare(number, opaqueLeaves, room, body, 0)
+	if err != nil {
+		return err
+	}
+	t := Tree{arena: l.arena}
+	ref := t.NewLeaf(len(body), spare)
+	longcopy.Copy(t.Leaf(ref), body)
+	l.placed[number] = placedLeaf{ref, kind}
+	return nil
 }
 
 // absentTrees is how many trees of a type may be loaded without their leaves. A type that is not Pageable can then only be saved.
@@ -45,7 +82,7 @@ func absentTrees(t Type) int {
 	return cmp.Or(layouts[t%typesMax].pagedTrees, layouts[t%typesMax].Trees)
 }
 
-// LoadPaged is Load in which the leaves of absentTrees are absent, unless their segments are given.
+// LoadPaged is Load for segments that it only reads, with the head. The leaves of absentTrees are absent unless they are given.
 func LoadPaged(t Type, e Encoding, segments map[uint32][]byte, to *ds.Arena) (root []byte, m *Marks, err error) {
 	l := loader{arena: to, left: maps.Clone(segments), made: make([]loaded, 0, len(segments)), pagedTrees: absentTrees(t)}
 	return l.loadMarked(t, e)
@@ -104,7 +141,9 @@ type loader struct {
 	// left has the segments that nothing has referred to yet. Each is taken once, so neither a cycle nor
 	// a leaf with two nodes is loaded.
 	left map[uint32][]byte
-	made []loaded
+	// placed is like left, for leaves that are in the arena already.
+	placed map[uint32]placedLeaf
+	made   []loaded
 
 	// read, if set, is asked for the segments that are not in left.
 	read func(segment uint32) ([]byte, error)
@@ -123,8 +162,8 @@ func damaged(segment uint32, how string) error { return fmt.Errorf("segment %d %
 
 func (l *loader) load(t Type, e Encoding) (root []byte, err error) {
 	root, err = l.head(t, e)
-	if err == nil && len(l.left) > 0 {
-		err = damaged(slices.Min(slices.Collect(maps.Keys(l.left))), "belongs to no tree")
+	if err == nil && len(l.left)+len(l.placed) > 0 {
+		err = damaged(slices.Min(slices.AppendSeq(slices.Collect(maps.Keys(l.left)), maps.Keys(l.placed))), "belongs to no tree")
 	}
 	if err != nil {
 		l.free()
@@ -140,6 +179,9 @@ func (l *loader) load(t Type, e Encoding) (root []byte, err error) {
 // free frees all that was made.
 func (l *loader) free() {
 	t := Tree{arena: l.arena}
+	for _, leaf := range l.placed {
+		t.FreeLeaf(leaf.ref)
+	}
 	for _, made := range l.made {
 		if made.height > 0 {
 			t.freeNode(made.ref)
@@ -155,6 +197,8 @@ func (l *loader) take(number uint32, kind byte) (room int, body []byte, err erro
 	switch {
 	case ok:
 		delete(l.left, number)
+	case l.placed[number].ref != 0:
+		return 0, nil, damaged(number, "belongs elsewhere")
 	case l.read == nil:
 		return 0, nil, damaged(number, "is missing, or referred to twice")
 	default:
@@ -313,8 +357,16 @@ func leafSpare(number uint32, kind leafKind, room int, body []byte, elements int
 	return spare, nil
 }
 
-// leaf loads a leaf of so many elements, and the trees that it has.
-func (l *loader) leaf(t *Tree, number uint32, p part, elements int) (ds.Ref, error) {
+// takeLeaf makes a leaf of so many elements part of a tree.
+func (l *loader) takeLeaf(t *Tree, number uint32, p part, elements int) (ds.Ref, error) {
+	if placed, ok := l.placed[number]; ok && placed.kind == p.kind() {
+		if _, err := leafSpare(number, p.leaves, 0, t.Leaf(placed.ref), elements); err != nil {
+			return 0, err
+		}
+		delete(l.placed, number)
+		t.bytes += l.arena.Occupied(placed.ref)
+		return placed.ref, nil
+	}
 	room, body, err := l.take(number, p.kind())
 	if err != nil {
 		return 0, err
@@ -324,9 +376,18 @@ func (l *loader) leaf(t *Tree, number uint32, p part, elements int) (ds.Ref, err
 		return 0, err
 	}
 	ref := t.NewLeaf(len(body), spare)
+	copy(t.Leaf(ref), body)
+	return ref, nil
+}
+
+// leaf loads a leaf of so many elements, and the trees that it has.
+func (l *loader) leaf(t *Tree, number uint32, p part, elements int) (ds.Ref, error) {
+	ref, err := l.takeLeaf(t, number, p, elements)
+	if err != nil {
+		return 0, err
+	}
 	l.made = append(l.made, loaded{ref, mark{segment: number, part: p}})
 	leaf := t.Leaf(ref)
-	copy(leaf, body)
 	for i, leaves := range p.leaves.inner() {
 		if err := l.tree(number, leaf[i*TreeStateBytes:], leaves); err != nil {
 			return 0, err

@@ -104,7 +104,7 @@ func TestStoredFormat(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		inSegments, _, err := Load(f.kind, f.encoding, f.segments(), &arena)
+		inSegments, _, err := loadSegments(f.kind, f.encoding, f.segments(), &arena)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +146,7 @@ func TestLoadOfWhatIsDamaged(t *testing.T) {
 		changed := func(change func(segments map[uint32][]byte)) error {
 			segments := maps.Clone(all)
 			change(segments)
-			_, _, err := Load(f.kind, f.encoding, segments, &arena)
+			_, _, err := loadSegments(f.kind, f.encoding, segments, &arena)
 			return err
 		}
 		for n, p := range all {
@@ -165,7 +165,7 @@ func TestLoadOfWhatIsDamaged(t *testing.T) {
 			p := bytes.Clone(all[n])
 			p[r.IntN(min(len(p), 100))] = byte(r.IntN(1 << r.IntN(9)))
 			segments[n] = p
-			if root, _, err := Load(f.kind, f.encoding, segments, &arena); err == nil {
+			if root, _, err := loadSegments(f.kind, f.encoding, segments, &arena); err == nil {
 				freeCollection(f.kind, &Loose{encoding: f.encoding, root: root, nodes: &arena})
 			}
 			if objects := arena.Stats().Objects; objects != 0 {
@@ -184,7 +184,7 @@ func TestLoadThatIsUndone(t *testing.T) {
 		log.Begin(&arena, &ds.UndoBudget{Left: ds.UndoBytesMax})
 		segments := f.segments()
 		delete(segments, uint32(len(segments)-1))
-		if _, _, err := Load(f.kind, f.encoding, segments, &arena); err == nil {
+		if _, _, err := loadSegments(f.kind, f.encoding, segments, &arena); err == nil {
 			t.Fatal("a segment is not missed")
 		}
 		if _, err := LoadWhole(f.kind, f.encoding, f.record, &arena); err != nil {

@@ -17,6 +17,14 @@ import (
 	"hyperkv/internal/testkit"
 )
 
+func anonymousBytes(p *testkit.Process) int64 {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID))
+	_, after, _ := strings.Cut(string(status), "RssAnon:")
+	var kib int64
+	_, _ = fmt.Sscan(after, &kib)
+	return kib << 10
+}
+
 // watchProcess follows the anonymous memory of a server until peak is called. It may miss a peak, but never reports too much.
 func watchProcess(t testing.TB, p *testkit.Process) (peak func() int64) {
 	var most int64
@@ -24,11 +32,7 @@ func watchProcess(t testing.TB, p *testkit.Process) (peak func() int64) {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for ; !stopped.Load() && p.Running(); time.Sleep(2 * time.Millisecond) {
-			status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID))
-			_, after, _ := strings.Cut(string(status), "RssAnon:")
-			var kib int64
-			_, _ = fmt.Sscan(after, &kib)
-			most = max(most, kib<<10)
+			most = max(most, anonymousBytes(p))
 		}
 	})
 	peak = func() int64 {
