@@ -61,12 +61,16 @@ func (d *declaration) declare() {
 }
 
 func (d *declaration) write(w datatype.Writer, stored datatype.Value) bool {
-	var v value
+	d.writeThrough(new(value), w, stored)
+	return true
+}
+
+// writeThrough writes a value by a view that is not open yet.
+func (d *declaration) writeThrough(v *value, w datatype.Writer, stored datatype.Value) {
 	v.open(stored.Home, d.id)
 	m := w.Module(d.module)
-	d.save(w, m, &v)
+	d.save(w, m, v)
 	m.End()
-	return true
 }
 
 // saveArray writes a range of the body as one text.

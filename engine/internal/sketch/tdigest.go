@@ -45,14 +45,19 @@ type centroid struct {
 // capacityFor is the number of centroids that Redis allocates. A digest has at least one fewer.
 func capacityFor(compression uint64) int { return 6*int(compression) + 10 }
 
-// A draft is a digest in the Go heap, where it can be compressed. Owned by whoever has taken it from drafts.
-type draft struct {
+// A summary is the header of a digest.
+type summary struct {
 	compression          uint64
 	least, greatest      float64
 	merged               int
 	mergedWeight, weight uint64
 	compressions         uint64
-	centroids            []centroid
+}
+
+// A draft is a digest in the Go heap, where it can be compressed. Owned by whoever has taken it from drafts.
+type draft struct {
+	summary
+	centroids []centroid
 
 	spare []centroid
 	// below has, for each centroid, the weight of those before it: see prepareQueries.
@@ -67,7 +72,7 @@ const draftCentroidsKept = 8 << 10
 // newDraft returns an empty digest, which the caller releases.
 func newDraft(compression uint64) *draft {
 	d := drafts.Get().(*draft)
-	*d = draft{compression: compression, least: math.MaxFloat64, greatest: -math.MaxFloat64, centroids: d.centroids[:0], spare: d.spare, below: d.below}
+	*d = draft{summary: summary{compression: compression, least: math.MaxFloat64, greatest: -math.MaxFloat64}, centroids: d.centroids[:0], spare: d.spare, below: d.below}
 	return d
 }
 
@@ -81,20 +86,37 @@ func (t *tDigest) compression() uint64 { return t.header.uint64(compressionAt) }
 func (t *tDigest) weight() uint64      { return t.header.uint64(weightAt) }
 func (t *tDigest) centroids() int      { return t.body.Len() / centroidBytes }
 
+func (t *tDigest) summary() summary {
+	h := t.header
+	return summary{
+		compression: t.compression(), least: h.float64(leastAt), greatest: h.float64(greatestAt), merged: int(h.uint64(mergedAt)),
+		mergedWeight: h.uint64(mergedWeightAt), weight: t.weight(), compressions: h.uint64(compressionsAt),
+	}
+}
+
+// asStored yields all centroids in the order of the body, and whether each is a merged one.
+func (t *tDigest) asStored(yield func(c centroid, isMerged bool) bool) {
+	merged := int(t.header.uint64(mergedAt))
+	for piece := range t.body.Pieces(0, t.body.Len()) {
+		for ; len(piece) > 0; piece, merged = piece[centroidBytes:], merged-1 {
+			if !yield(centroidIn(piece), merged > 0) {
+				return
+			}
+		}
+	}
+}
+
 // draft returns a copy of the digest, which the caller releases.
 func (t *tDigest) draft() *draft {
-	h, d := t.header, newDraft(t.compression())
-	d.least, d.greatest, d.merged = h.float64(leastAt), h.float64(greatestAt), int(h.uint64(mergedAt))
-	d.mergedWeight, d.weight, d.compressions = h.uint64(mergedWeightAt), h.uint64(weightAt), h.uint64(compressionsAt)
-	for piece := range t.body.Pieces(0, t.body.Len()) {
-		for f := fields(piece); len(f) > 0; f = f[centroidBytes:] {
-			d.centroids = append(d.centroids, centroid{f.float64(0), f.uint64(8)})
-		}
+	d := newDraft(0)
+	d.summary, d.centroids = t.summary(), slices.Grow(d.centroids, t.centroids())
+	for c := range t.asStored {
+		d.centroids = append(d.centroids, c)
 	}
 	return d
 }
 
-func (d *draft) header() fields {
+func (d *summary) header() fields {
 	h := make(fields, tDigestHeaderBytes)
 	h.setUint64(compressionAt, d.compression)
 	h.setFloat64(leastAt, d.least)
@@ -113,6 +135,8 @@ func bodyOf(centroids []centroid) fields {
 	}
 	return body
 }
+
+func centroidIn(f fields) centroid { return centroid{f.float64(0), f.uint64(8)} }
 
 func (c centroid) writeTo(f fields) {
 	f.setFloat64(0, c.mean)
@@ -187,31 +211,31 @@ func (d *draft) compress() {
 
 // mergeAll leaves only merged centroids, and room for more. The draft is not empty.
 func (d *draft) mergeAll() {
-	d.spare = d.spare[:0]
-	for c := range d.inOrder {
-		d.spare = append(d.spare, c)
-	}
 	total := float64(d.weight)
 	scale := float64(d.compression) / (float64(2*math.Pi*total) * log(total))
-	d.centroids = joinNeighbours(d.centroids[:0], d.spare, total, scale)
+	d.joinNeighbours(total, scale)
 	// Centroids of very uneven weights may not join. The digest must have room all the same, or Redis could not load it.
 	for len(d.centroids) >= capacityFor(d.compression)-1 {
 		scale /= 2
-		d.centroids = joinNeighbours(d.centroids[:0], d.centroids, total, scale)
+		d.joinNeighbours(total, scale)
 	}
-	d.merged, d.mergedWeight = len(d.centroids), d.weight
+	d.mergedWeight = d.weight
 	d.compressions++
 }
 
-// joinNeighbours appends sorted centroids to dst, which may begin where they do. It joins neighbours as long as their weight times the scale
+// joinNeighbours leaves only merged centroids. It joins neighbours as long as their weight times the scale
 // stays within q(1 − q) at both their ends, where q is the share of the total weight that lies below. So the first and the last stay alone.
-func joinNeighbours(dst, sorted []centroid, total, scale float64) []centroid {
+func (d *draft) joinNeighbours(total, scale float64) {
 	limitAt := func(below uint64) float64 {
 		q := float64(below) / total
 		return q * (1 - q)
 	}
-	current, below := sorted[0], uint64(0)
-	for _, next := range sorted[1:] {
+	dst, current, below := d.spare[:0], centroid{}, uint64(0)
+	for next := range d.inOrder {
+		if current.weight == 0 {
+			current = next
+			continue
+		}
 		joint := current.weight + next.weight
 		if size := float64(joint) * scale; size > limitAt(below) || size > limitAt(below+joint) {
 			dst, below, current = append(dst, current), below+current.weight, next
@@ -220,7 +244,7 @@ func joinNeighbours(dst, sorted []centroid, total, scale float64) []centroid {
 		mean := current.mean + float64((next.mean-current.mean)*float64(next.weight))/float64(joint)
 		current = centroid{between(current.mean, next.mean, mean, float64(next.weight)/float64(joint)), joint}
 	}
-	return append(dst, current)
+	d.centroids, d.spare, d.merged = append(dst, current), d.centroids, len(dst)+1
 }
 
 // between returns x, which was computed as the point at a share of the way from low to high. It mends the overflows and the rounding of

@@ -22,6 +22,9 @@ type value struct {
 	header fields
 	body   object.Blocks
 
+	// canonical says that the value is to be saved in the same bytes wherever it has been, even if that takes a copy.
+	canonical bool
+
 	changing bool
 	// observer is told of the members that change, as at a site. It is nil until observe, and as a rule afterwards.
 	observer object.MemberObserver

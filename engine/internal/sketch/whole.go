@@ -41,7 +41,7 @@ func mergesWhole(name string, tag byte) func(*declaration) datatype.Members {
 // payload has all of a value's state. It is the same for a value that was restored from it.
 func (d *declaration) payload(v datatype.Value) []byte {
 	w := rdb.NewPlainWriter(rdb.Version)
-	d.write(datatype.Writer{Writer: w, Native: true}, v)
+	d.writeThrough(&value{canonical: true}, datatype.Writer{Writer: w, Native: true}, v)
 	return w.Payload()
 }
 

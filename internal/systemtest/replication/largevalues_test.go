@@ -52,3 +52,31 @@ func TestReplicaHoldsALargeValueOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestTDigestIsSavedAndLoadedWithoutACopy(t *testing.T) {
+	if runtime.GOOS != "linux" || testkit.RaceEnabled {
+		t.Skip("it needs /proc, and memory without the race detector's")
+	}
+	const commands, observations, valueBytes = 4000, 1000, 4000 * 1000 * 16
+	flags := []string{"--data-dir", t.TempDir(), "--appendonly", "no", "--max-memory", "96mb"}
+	n := startNode(t, "hyperkv", flags...)
+	idle := n.peakBytes(t)
+	expectOnce := func(when string) {
+		if grown := n.peakBytes(t) - idle; grown > valueBytes*7/4 {
+			t.Errorf("%s has needed %d bytes for a value of %d", when, grown, valueBytes)
+		}
+	}
+	n.do(t, "TDIGEST.CREATE", "k", "COMPRESSION", "1000000")
+	testkit.Load(t, testkit.Connect(t, n.Server), commands, func(i int) []string {
+		return strings.Fields("TDIGEST.ADD k" + strings.Repeat(" "+strconv.Itoa(i*7919%commands), observations))
+	})
+	n.do(t, "SAVE")
+	expectOnce("SAVE")
+	want := n.do(t, "DEBUG", "DIGEST")
+	n.Kill()
+	n = startNode(t, "hyperkv", flags...)
+	n.awaitInfo(t, "loading", "0")
+	if expectOnce("the start"); n.do(t, "DEBUG", "DIGEST") != want {
+		t.Error("the start has loaded another value")
+	}
+}
