@@ -23,7 +23,7 @@ import (
 // An Intake writes what another server has, or has done, into the cluster:
 //
 //	its keys       intakeload.go ───┐
-//	                                ├─► a parcel per group ─► Deliver ─► the group's leader    receipt.go
+//	long values    intakelong.go ───┼─► a parcel per group ─► Deliver ─► the group's leader    receipt.go
 //	its commands   intakestream.go ─┘
 //
 // After an error nobody knows what has arrived, and it is of no more use. It belongs to one goroutine.

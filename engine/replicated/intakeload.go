@@ -29,24 +29,43 @@ func (in *Intake) Load(ctx context.Context, keys Keys) error {
 		if k == nil || err != nil {
 			return err
 		}
-		raw, err := keys.Raw()
-		if err == nil && rdb.Empty(k.Type, raw) {
-			continue
-		}
-		if err = cmp.Or(err, in.admits(k.Database, k.Name)); err == nil {
-			err = w.Value(k.Type, raw)
-		}
-		if err != nil {
+		if err := in.loadKey(ctx, keys, k, w); err != nil {
 			return fmt.Errorf("the key %.64q: %w", k.Name, err)
 		}
-		group, restore := in.groupOf(k.Name), restoring(k, w.Payload())
-		in.noteLevel(in.d.engine.Table.Lookup(restore[0]), restore)
-		if in.add(group, k.Database, restore...); len(in.parcels[group]) >= loadBytes {
+		if len(in.parcels[in.groupOf(k.Name)]) >= loadBytes {
 			if err := in.Loaded(ctx); err != nil {
 				return err
 			}
 		}
 	}
+}
+
+// loadKey adds the key that Next has returned to its parcel. w is empty.
+func (in *Intake) loadKey(ctx context.Context, keys Keys, k *rdb.Key, w *rdb.Writer) (err error) {
+	var raw []byte
+	f, isFile := keys.(*rdb.File)
+	short := true
+	if isFile && in.takesInParts(k.Type) {
+		raw, short, err = f.RawIfShort(longValueBytes)
+	} else {
+		raw, err = keys.Raw()
+	}
+	if err != nil || short && rdb.Empty(k.Type, raw) {
+		return err
+	}
+	if err := in.admits(k.Database, k.Name); err != nil {
+		return err
+	}
+	if !short {
+		return in.loadLong(ctx, f, k)
+	}
+	if err := w.Value(k.Type, raw); err != nil {
+		return err
+	}
+	restore := restoring(k, w.Payload())
+	in.noteLevel(in.d.engine.Table.Lookup(restore[0]), restore)
+	in.add(in.groupOf(k.Name), k.Database, restore...)
+	return nil
 }
 
 func restoring(k *rdb.Key, payload []byte) [][]byte {
