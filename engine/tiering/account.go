@@ -43,9 +43,9 @@ func (s *Store) limitBatch(batch *backend.Batch) (forSnapshot bool) {
 func (s *Store) applyWithRoom(b *backend.Batch, forSnapshot bool) error {
 	if forSnapshot && !b.Beyond {
 		s.engine.Shards.LongAhead()
-		return s.backend.Apply(b)
+		return s.applyNext(b)
 	}
-	return s.withRoom(func() error { return s.backend.Apply(b) })
+	return s.withRoom(func() error { return s.applyNext(b) })
 }
 
 // withRoom calls write, and again if giving up snapshots or releasing the volume's reserve may have made room.

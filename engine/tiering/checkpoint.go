@@ -34,7 +34,6 @@ type writer struct {
 	// deferred says that the last cut had no anchor, and so may have left changes to a cut that has one.
 	deferred bool
 
-	sequence  uint64
 	keyless   storedKeyless
 	unflushed []unflushed
 }
@@ -90,7 +89,7 @@ func (s *Store) checkpoint(a Anchor, flush bool) (err error) {
 	s.sweeper.learn(w.cuts, a != nil)
 	w.pending.Recycle()
 	if w.cuts, w.anchored = nil, false; a != nil {
-		w.keyless, w.unflushed = storedKeyless{State: beside}, append(w.unflushed, unflushed{w.sequence, state.Place, time.Now()})
+		w.keyless, w.unflushed = storedKeyless{State: beside}, append(w.unflushed, unflushed{last.batch.Sequence, state.Place, time.Now()})
 	}
 	return s.flush(flush)
 }
@@ -135,8 +134,6 @@ func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 }
 
 func (s *Store) apply(b *backend.Batch) error {
-	s.writer.sequence++
-	b.Sequence = s.writer.sequence
 	b.Beyond = s.full.Load()
 	forSnapshot := s.limitBatch(b)
 	err := s.applyWithRoom(b, forSnapshot)
@@ -152,6 +149,36 @@ func (s *Store) apply(b *backend.Batch) error {
 	return err
 }
 
+// applyNext gives a batch its Sequence, and the backend the batch.
+func (s *Store) applyNext(b *backend.Batch) error {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	s.sequence++
+	b.Sequence = s.sequence
+	return s.backend.Apply(b)
+}
+
+func (s *Store) flushBackend() error {
+	s.applying.Lock()
+	defer s.applying.Unlock()
+	return s.backend.Flush()
+}
+
+// WriteSegments implements shard.SegmentWriter. The segments are what a deletion leaves, so no limit refuses them.
+func (s *Store) WriteSegments(number uint64, first uint32, segments [][]byte) error {
+	out := sink{batch: backend.Batch{Beyond: true}}
+	defer out.batch.Recycle()
+	for i, segment := range segments {
+		out.Segment(number, first+uint32(i), segment)
+	}
+	s.engine.Shards.LongAhead()
+	err := s.applyNext(&out.batch)
+	if err == nil {
+		s.counts.writtenBytes.Add(int64(out.batch.Bytes()))
+	}
+	return err
+}
+
 // probeBytes is how much room there has to be for a backend not to count as full.
 const probeBytes = 256 << 10
 
@@ -161,8 +188,7 @@ func (s *Store) probe() {
 	forSnapshot := s.limitBatch(&b)
 	b.Put(backend.Values, backend.Key{}, make([]byte, probeBytes)) // no value has that number
 	b.Delete(backend.Values, backend.Key{})
-	s.writer.sequence++
-	if b.Sequence, s.writer.probed = s.writer.sequence, time.Now(); s.applyWithRoom(&b, forSnapshot) == nil {
+	if s.writer.probed = time.Now(); s.applyWithRoom(&b, forSnapshot) == nil {
 		s.full.Store(false)
 		s.engine.SetStorageFull(false)
 		s.log.Info("the storage backend has room again")
@@ -186,7 +212,7 @@ func (s *Store) flush(now bool) error {
 		return nil
 	}
 	if now || time.Since(w.unflushed[0].since) > flushAfter {
-		if err := s.withRoom(s.backend.Flush); err != nil {
+		if err := s.withRoom(s.flushBackend); err != nil {
 			return err
 		}
 	}

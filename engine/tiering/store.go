@@ -42,6 +42,9 @@ type Store struct {
 
 	advised advised
 
+	applying sync.Mutex // held during Apply and Flush of the backend, and never while a turn is awaited; guards sequence
+	sequence uint64
+
 	mu        sync.Mutex // held during a checkpoint; guards what follows
 	anchor    Anchor
 	accounted time.Time // see reviewAccount

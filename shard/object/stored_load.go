@@ -161,7 +161,9 @@ type loaded struct {
 func damaged(segment uint32, how string) error { return fmt.Errorf("segment %d %s", segment, how) }
 
 func (l *loader) load(t Type, e Encoding) (root []byte, err error) {
-	root, err = l.head(t, e)
+	if root, err = l.head(t, e); err == nil && t == Stream {
+		l.dropStrays()
+	}
 	if err == nil && len(l.left)+len(l.placed) > 0 {
 		err = damaged(slices.Min(slices.AppendSeq(slices.Collect(maps.Keys(l.left)), maps.Keys(l.placed))), "belongs to no tree")
 	}

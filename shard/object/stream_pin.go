@@ -74,8 +74,8 @@ func (s *StreamView) PinBehind(id StreamID, count int64) (until StreamID, spent 
 	return MaxStreamID, false
 }
 
-// PinTrim pins what Trim needs, also if one more entry is added before. Blocks that go as a whole are not pinned. A trim
-// with KeepReferenced is shortened if it would rewrite too many others.
+// PinTrim pins what Trim needs, also if one more entry is added before. Blocks that go as a whole are not pinned. If a trim
+// with KeepReferenced would rewrite too many others, an approximate one is shortened. An exact one reads them again, and writes them back.
 func (s *StreamView) PinTrim(t *StreamTrim) {
 	referenced := t.References != KeepReferences && s.Groups() > 0
 	if !s.Paged() || !t.ByID && (int64(s.Len()) < t.MaxLen || t.Approx && !referenced) {
@@ -135,7 +135,7 @@ func (s *StreamView) pinUnreferenced(t *StreamTrim) {
 	s.pin(&c, LeafNeeded)
 	for removed, ends := int64(0), false; ; {
 		if !t.ByID && (length-removed <= t.MaxLen || t.Approx && length-removed-int64(c.Count()) < t.MaxLen) ||
-			t.Limit > 0 && removed >= t.Limit || removed > 0 && s.mustStop(t) || ends {
+			t.Limit > 0 && removed >= t.Limit || removed > 0 && t.Approx && pagerOf(s.home).Spent() || ends {
 			t.unreadFrom = c.Key().streamID()
 			return
 		}
@@ -147,6 +147,8 @@ func (s *StreamView) pinUnreferenced(t *StreamTrim) {
 		var going int64
 		going, ends = s.countUnreferenced(&c, t, until)
 		switch removed += going; {
+		case going > 0 && removed > going && pagerOf(s.home).Spent():
+			t.writesBack = true
 		case going > 0 || ends || c.Leaf() == last.Leaf():
 			s.pin(&c, LeafNeeded)
 		case isAbsent(c.Leaf()):
@@ -159,12 +161,6 @@ func (s *StreamView) pinUnreferenced(t *StreamTrim) {
 			return
 		}
 	}
-}
-
-// mustStop reports whether a trim has pinned as much as it may.
-func (s *StreamView) mustStop(t *StreamTrim) bool {
-	p := pagerOf(s.home)
-	return t.Approx && p.Spent() || p.Overdrawn()
 }
 
 // countUnreferenced scans a block for the entries up to an ID that a trim may remove. ends reports whether the trim ends in the block.

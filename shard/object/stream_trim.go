@@ -20,6 +20,8 @@ type StreamTrim struct {
 
 	// unreadFrom is the first ID of the block before which PinTrim has the trim stop, or zero.
 	unreadFrom StreamID
+	// writesBack says that the trim changes more blocks than PinTrim has pinned; see writeback.go.
+	writesBack bool
 	// pendingBlocks are the first IDs, in order, of the absent blocks that PinTrim has found all pending, and has not pinned.
 	// It is nil for none, and a pointer because programs may compare a StreamTrim.
 	pendingBlocks *[]StreamID
@@ -145,6 +147,10 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 	if t.References == KeepReferenced {
 		until = s.readByAll()
 	}
+	var changed writeBack
+	if t.writesBack {
+		changed.to, _ = pagerOf(s.home).(LeafWriter)
+	}
 	for from, passed := (StreamID{}), 0; s.Len() > passed && !s.trimmed(t); {
 		// The block behind those that are done with, and the IDs in it.
 		c := s.entries.Seek(from.key(), nil)
@@ -203,6 +209,7 @@ func (s *StreamView) trimReferenced(t *StreamTrim) (removed int) {
 			}
 		}
 		from, _ = ids[len(ids)-1].Next()
+		changed.passed(s, len(b.bytes), from)
 	}
 	return removed
 }

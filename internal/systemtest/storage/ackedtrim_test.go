@@ -1,12 +1,15 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	"hyperkv/internal/testkit"
+	"hyperkv/persist/backend"
 )
 
 // More is pending at the head of the stream than one command may pin. A server without a backend is the model.
@@ -62,8 +65,8 @@ func TestExactTrimOfALongStreamIsNotRefused(t *testing.T) {
 	}
 }
 
-// Every other entry is pending, so each leaf changes, and each claim needs more than one command may read.
-func TestTrimsAndClaimsOfALongStreamGoOnInSteps(t *testing.T) {
+// Every other entry is pending, so each claim needs more than one command may read.
+func TestClaimsOfALongStreamGoOnInSteps(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
 	_, name := pretend()
@@ -88,8 +91,83 @@ func TestTrimsAndClaimsOfALongStreamGoOnInSteps(t *testing.T) {
 		t.Errorf("XAUTOCLAIM has claimed %d entries", claimed)
 	}
 	s.expect("XREADGROUP GROUP g e CLAIM 0 STREAMS q >", label(1))
-	for testkit.Must(t, s, words("XTRIM q MAXLEN 0 ACKED")...).Int > 0 {
-		s.checkpoint()
+}
+
+// startHalfPending starts a server with a long stream of which every other entry is pending, so that a trim with ACKED changes each leaf.
+func startHalfPending(t *testing.T, name string, settings ...string) (s, model inside) {
+	s, model = startLong(t, name, queues[1], settings...), start(t, "memory", "appendonly=no")
+	model.produce(queues[1], 1, longElements+1, longBytes)
+	for _, server := range []inside{s, model} {
+		testkit.Load(t, server.Conn, longElements/2, func(i int) []string { return words(fmt.Sprint("XCLAIM q g c 0 ", 2*i+1, " FORCE JUSTID")) })
+		server.do("XGROUP SETID q g $")
 	}
-	s.expect("XLEN q", fmt.Sprint("(integer) ", longElements/2))
+	s.checkpoint()
+	return s, model
+}
+
+func TestExactAckedTrimOfALongStreamIsComplete(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	for _, command := range []string{"XTRIM q MAXLEN 0 ACKED", "XTRIM q MINID 15000 ACKED", "XADD q ACKED MAXLEN 9000 20000 f v"} {
+		_, name := pretend()
+		s, model := startHalfPending(t, name)
+		s.do("MULTI", command, "MEMORY USAGE q SAMPLES 0")
+		before, replies := model.ask("XLEN q"), testkit.Must(t, s, "EXEC").Elems
+		if want := model.ask(command); replies[0].String() != want || model.ask("XLEN q") == before {
+			t.Errorf("%s: %s, want %s", command, replies[0], want)
+		}
+		if replies[1].Int > smallLimit/2 {
+			t.Errorf("%s has left %d bytes in memory", command, replies[1].Int)
+		}
+		for range 2 {
+			for _, read := range []string{"XLEN q", "XRANGE q 7000 + COUNT 8", "DEBUG DIGEST"} {
+				wantSameReply(t, s.client, model.client, read)
+			}
+			s.checkpoint()
+			s.do("DEBUG DEMOTE")
+		}
+	}
+}
+
+// The leaves that a trim has written back are on disk, and its checkpoint is not.
+func TestCrashAfterALongAckedTrim(t *testing.T) {
+	testkit.Slow(t)
+	t.Parallel()
+	disk, _ := pretend()
+	var checkpointsFail atomic.Bool
+	name, dir := fmt.Sprint("interrupted", pretended.Add(1)), "data_dir="+quickDir(t)
+	backend.Register(name, func(o backend.Options) (backend.Backend, error) {
+		b, err := disk.Open(o)
+		return withoutCheckpoints{b, &checkpointsFail}, err
+	})
+	s, model := startHalfPending(t, name, dir, "storage_checkpoint_interval=3600")
+	s.do("SAVE")
+	written := s.during("storage_written_bytes_total", func() {
+		checkpointsFail.Store(true)
+		s.expect("XTRIM q MAXLEN 0 ACKED", fmt.Sprint(longElements/2))
+	})
+	if _ = s.stop(); written < longElements*longBytes/3 { // whose checkpoint fails
+		t.Fatalf("%d bytes were written back", written)
+	}
+	checkpointsFail.Store(false)
+	s = start(t, name, dir, "appendonly=no", withinSmallLimit)
+	wantSameReply(t, s.client, model.client, "DEBUG DIGEST")
+	for _, command := range []string{"XTRIM q MINID 3000 ACKED", "XTRIM q MAXLEN 500"} {
+		wantSameReply(t, s.client, model.client, command)
+	}
+	s.do("CONFIG SET maxmemory 0", "DEBUG DEMOTE", "COPY q whole", "DEL whole")
+	wantSameReply(t, s.client, model.client, "DEBUG DIGEST")
+}
+
+// withoutCheckpoints is a backend that can refuse the batches with a state.
+type withoutCheckpoints struct {
+	backend.Backend
+	refuses *atomic.Bool
+}
+
+func (w withoutCheckpoints) Apply(b *backend.Batch) error {
+	if w.refuses.Load() && slices.ContainsFunc(b.Changes(), func(c backend.Change) bool { return c.Table == backend.State }) {
+		return errors.New("the process has crashed")
+	}
+	return w.Backend.Apply(b)
 }
