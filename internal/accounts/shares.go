@@ -109,6 +109,7 @@ var (
 	LeafCaches     = share(Buffers, 64, 0, 0, never, "cached leaves of paged collections")
 	CatchUp        = share(Buffers, 4, 0, 0, never, "reserve while a node or site with a backend catches up")
 	LogSegments    = share(Buffers, 8, 0, 0, never, "AOF segments that a start holds")
+	LongRecords    = share(Buffers, 16, 4*mib, 256*mib, never, "long AOF records that the shards replay side by side")
 	SnapshotBlocks = share(Buffers, 256, mib/2, 0, refusing, "one block of a snapshot for each shard")
 	SnapshotQueues = share(Buffers, 512, 4*mib, 0, refusing, "old values and copies of large values that a snapshot holds, beside half of the free memory")
 	StagedRecords  = share(Buffers, 256, 2*mib, 0, refusing, "AOF records of all shards that are staged and not yet in a segment")

@@ -63,6 +63,8 @@ type Options struct {
 	Player func(log, shards int, byPartition bool) Player
 	// Cursor, if set, follows a Replay. All players must be CursorPlayers then.
 	Cursor *Cursor
+	// Lender, if set, bounds the memory for the long records that the logs replay side by side.
+	Lender *wal.Lender
 	// Resumable has Open prepare the journal for a Replay with a Cursor.
 	Resumable bool
 	// Progress is told what has been played, in bytes, by several goroutines; an error of

@@ -300,6 +300,7 @@ func (j *Journal) options(g generation, log int) wal.Options {
 func (j *Journal) begun(g generation, log int) wal.Options {
 	o := j.options(g, log)
 	o.Begun, o.Padded, o.NoPowerLoss = true, g.Padded, g.Boot != "" && g.Boot == j.o.Boot
+	o.Loan = j.o.Lender.NewLoan()
 	if len(g.Ends) > 0 {
 		o.Durable = g.Ends[log]
 	}
@@ -362,7 +363,7 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 			player.SkipRejected(func() { p.skipped++ })
 		}
 		o := j.begun(g, i)
-		o.Copies, o.AsRepaired = copies[i], rules.endsAtDamage
+		o.Copies, o.AsRepaired, p.loan = copies[i], rules.endsAtDamage, o.Loan
 		var read wal.Recovery
 		var err error
 		if open {
@@ -436,6 +437,7 @@ type part struct {
 	read     int    // bytes since the last report
 	progress func(bytes int) error
 	cursor   *Cursor // nil as a rule
+	loan     *wal.Loan
 	// The log meets others in meet if its generation is not Linked, and otherwise in joints, unless it is the only log.
 	meet   *meeting
 	joints *jointUnits
@@ -489,7 +491,7 @@ func (p *part) replay(r wal.Record) (err error) {
 		if !slices.ContainsFunc(p.places, func(at place) bool { return at.log == p.log }) {
 			return errFormat
 		}
-		if err := p.finish(); err != nil {
+		if err := p.prepareToWait(); err != nil {
 			return err
 		}
 		cut, err := p.meet.arrive(p.log, r.LSN, number, p.places, func() error { return p.play(&d, true, r.LSN, nil) })
@@ -509,7 +511,7 @@ func (p *part) replayLinked(r wal.Record) error {
 	if r.Kind == kindPart {
 		return p.play(&d, false, r.LSN, nil)
 	}
-	if err := p.finish(); err != nil {
+	if err := p.prepareToWait(); err != nil {
 		return err
 	}
 	own := place{p.log, r.LSN}
@@ -518,6 +520,12 @@ func (p *part) replayLinked(r wal.Record) error {
 	}
 	effects := d // only this escapes to the heap
 	return p.joints.arrive(own, own, h.logs, func(markers []place) error { return p.play(&effects, true, own.lsn, markers) })
+}
+
+// prepareToWait is called before the log waits for others, which may need memory to get there.
+func (p *part) prepareToWait() error {
+	p.loan.Forgive()
+	return p.finish()
 }
 
 func (p *part) finish() error {

@@ -52,6 +52,8 @@ type Options struct {
 	Copies []byte
 	// Found, unless it is nil, is told the Place of each record of the segments and the staging file before that is replayed.
 	Found func(Place)
+	// Loan, unless it is nil, has the memory for the long records that are read.
+	Loan *Loan
 	// AsRepaired lets Check go on behind damage with the staged records and copies that continue there, as a repair
 	// does. Check still returns the damage.
 	AsRepaired bool

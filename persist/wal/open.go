@@ -43,6 +43,7 @@ func Check(o Options, replay func(Record) error, behind func(Record)) (Recovery,
 		return Recovery{}, err
 	}
 	defer s.close()
+	defer o.Loan.end()
 	s.behind = behind
 	if err = s.run(replay); err == nil {
 		err = s.complete(replay)
@@ -146,7 +147,7 @@ func newScan(o Options) (*scan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the log: %w", err)
 	}
-	s := &scan{o: o, end: -1, expected: o.First, staged: staged, hasStaging: hasStaging}
+	s := &scan{o: o, window: window{loan: o.Loan}, end: -1, expected: o.First, staged: staged, hasStaging: hasStaging}
 	for _, name := range names {
 		shard, first, ok := parseSegmentName(name)
 		if !ok || shard != o.Shard {

@@ -101,7 +101,7 @@ func (s *scan) kept(i int, p []byte, at int64) (bool, error) {
 		return true, nil
 	}
 	s.files[i].Forget()
-	for w := (window{file: s.files[i], path: s.segments[i].path, size: at + int64(len(p)), bytes: s.window.bytes}); len(p) > 0; {
+	for w := (window{file: s.files[i], path: s.segments[i].path, size: at + int64(len(p)), own: s.window.own}); len(p) > 0; {
 		if err := w.read(at, windowBytes); err != nil || len(w.bytes) == 0 || !bytes.HasPrefix(p, w.bytes) {
 			return false, err
 		}

@@ -21,11 +21,14 @@ type window struct {
 	start int64 // the offset of bytes in the file
 	bytes []byte
 	toEnd bool // bytes have all the rest of the file, from one read
+	// own is the memory of bytes, unless those are one long record and there is a loan.
+	own  []byte
+	loan *Loan
 }
 
 // open moves the window to the beginning of a segment.
 func (w *window) open(file disk.File, path string) (err error) {
-	*w = window{file: file, path: path, bytes: w.bytes}
+	*w = window{file: file, path: path, own: w.own, loan: w.loan}
 	if w.size, err = file.Size(); err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
@@ -34,8 +37,15 @@ func (w *window) open(file disk.File, path string) (err error) {
 
 // read moves the window to n bytes from an offset on, or to as many of them as the file has.
 func (w *window) read(at, n int64) error {
-	if n = max(min(n, w.size-at), 0); int64(cap(w.bytes)) < n {
-		w.bytes = make([]byte, n)
+	w.loan.repay()
+	switch n = max(min(n, w.size-at), 0); {
+	case n > windowBytes && !w.toEnd && w.loan != nil:
+		w.bytes = w.loan.borrow(int(n))
+	case n > int64(cap(w.own)):
+		w.own = make([]byte, n)
+		fallthrough
+	default:
+		w.bytes = w.own
 	}
 	got, err := w.file.ReadAt(w.bytes[:n], at)
 	if err != nil && err != io.EOF { // a running server may have trimmed the segment
@@ -47,8 +57,8 @@ func (w *window) read(at, n int64) error {
 
 // release gives back the pages of a long record. Whoever has replayed it may still point into the window.
 func (w *window) release() {
-	if cap(w.bytes) > bufferKeepBytes {
-		longcopy.Discard(w.bytes)
+	if w.loan.end(); cap(w.own) > bufferKeepBytes {
+		longcopy.Discard(w.own)
 	}
 }
 
