@@ -192,7 +192,7 @@ func TestWriteForRedis(t *testing.T) {
 			c := l.resp2(t)
 			fill(t, c, rand.New(rand.NewPCG(uint64(shards), 32)), testkit.Size(3, 1))
 			mustDo(t, c, "DEBUG", "POPULATE", strconv.Itoa(less(50_000)), "many")
-			// Members of sets become such that stay, and those that have expired are left out;
+			// In Redis, members of sets lose their TTLs, and those that have expired are left out;
 			// of keys that is up to who loads them.
 			mustDo(t, c, "SADDEX", "timed", "1000", "a", "b")
 			mustDo(t, c, "SADD", "timed", "c")
@@ -211,8 +211,14 @@ func TestWriteForRedis(t *testing.T) {
 			if w.Keys != keys+1 || w.Version != 10 {
 				t.Errorf("%d keys and version %d, want %d and 10", w.Keys, w.Version, keys+1)
 			}
-			mustDo(t, c, "SPERSIST", "timed", "MEMBERS", "2", "a", "b")
 			mustDo(t, c, "DEL", "gone", "gone too")
+			other := newLab(t, 2, epoch+1000)
+			if loaded := loadDir(t, other, dir, interchange.LoadOptions{}); loaded.Keys != keys || loaded.Expired != 1 {
+				t.Errorf("%+v, want %d keys", loaded, keys)
+			}
+			o := other.resp2(t)
+			alike(t, "here", o, c)
+			mustDo(t, c, "SPERSIST", "timed", "MEMBERS", "2", "a", "b")
 			server := testkit.StartRedis(t, "--dir", dir)
 			if server == nil {
 				t.Skip("there is no redis-server to load something")
@@ -222,12 +228,6 @@ func TestWriteForRedis(t *testing.T) {
 			if n := mustDo(t, redis, "FCALL", "f", "0").Int; n != 7 {
 				t.Errorf("the function answers %d", n)
 			}
-			other := newLab(t, 2, epoch+1000)
-			if loaded := loadDir(t, other, dir, interchange.LoadOptions{}); loaded.Keys != keys || loaded.Expired != 1 {
-				t.Errorf("%+v, want %d keys", loaded, keys)
-			}
-			o := other.resp2(t)
-			alike(t, "here", o, c)
 			if out, err := os.ReadFile(filepath.Join(dir, "dump.rdb")); err != nil || !bytes.Contains(out[:300], []byte("\x0brepl-offset\xc0M")) {
 				t.Errorf("%.300q %v", out, err)
 			}
