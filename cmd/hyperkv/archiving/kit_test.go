@@ -151,7 +151,7 @@ func (s *story) restored(flags ...string) (*testkit.Server, *testkit.Conn) {
 	s.Helper()
 	dir := s.TempDir()
 	s.succeeds("all checksums and contents are right", append([]string{"restore", s.archive, dir}, flags...)...)
-	server, c := s.serve(dir, "--worker-threads", "3")
+	server, c := s.serve(dir, "--worker-threads", "3", "--site-id", "0") // also a site's backup becomes a standalone server
 	if log := server.Log(); strings.Contains(log, "had lost") || strings.Contains(log, "cut") {
 		s.Errorf("the start finds fault:\n%s", log)
 	}
