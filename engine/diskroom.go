@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 
@@ -127,6 +128,15 @@ func (e *Engine) VolumeRefusal(bytes int) error {
 	if refusal := e.growthRefused.Load(); refusal != nil && *refusal != errStorageFull {
 		return *refusal
 	}
+	return e.longUnitRefusal(bytes)
+}
+
+// ReserveRefusal is VolumeRefusal for a unit that frees more than it adds, and so may use the reserve.
+func (e *Engine) ReserveRefusal(bytes int) error {
+	return cmp.Or(e.SpentDisk(), e.longUnitRefusal(bytes))
+}
+
+func (e *Engine) longUnitRefusal(bytes int) error {
 	d := e.durability.Load()
 	if bytes < longUnitBytes || d == nil || d.FreeBytes == nil {
 		return nil

@@ -1,6 +1,7 @@
 package linking
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -277,8 +278,9 @@ func (l *link) report(in *merging.Inlet) error {
 	var frame []byte
 	for more := true; more || pause(l.ctx, tickEvery); runtime.Gosched() {
 		asked := time.Now()
+		var refusal error
 		err := l.desk.do(func(*merging.Book) {
-			frame = frame[:0]
+			frame, refusal = frame[:0], in.Refusal()
 			repeatFairly(time.Since(asked), func() bool {
 				frame, more = in.Report(frame)
 				return more && len(frame) == 0
@@ -287,7 +289,7 @@ func (l *link) report(in *merging.Inlet) error {
 		if err == nil && len(frame) > 0 {
 			err = l.send(frame, nil)
 		}
-		if err != nil || l.ctx.Err() != nil {
+		if err = cmp.Or(err, refusal); err != nil || l.ctx.Err() != nil {
 			return err
 		}
 	}

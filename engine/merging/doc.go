@@ -39,6 +39,7 @@
 // changes had seen (rejoin.go). With a storage backend, each end prefetches
 // the values that a frame needs (fetch.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
 // are searched in waves (waves.go). A value that the backend cannot read is fetched from a peer (unreadable.go).
+// On a full disk, only changes that free room are taken (fulldisk.go).
 //
 // # A merge runs ordinary commands
 //

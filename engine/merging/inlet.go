@@ -39,6 +39,7 @@ type Inlet struct {
 	behind     PartitionSet
 	asking     pacing
 	unreadable unreadableKeys
+	refused    refusal
 
 	message message
 	key     keyMessage
@@ -50,6 +51,9 @@ type Inlet struct {
 		keys    []checkedKey // of the frame
 		needs   shard.Needs
 		whole   []int // its partitions that come whole, if there is a storage backend
+		// noRoom is why the disk cannot take so many bytes of values, nil as a rule. See fulldisk.go.
+		noRoom     error
+		frameBytes int
 	}
 	taken int // of these
 }
@@ -132,7 +136,8 @@ func (in *Inlet) Check(frame []byte) error {
 	if in.checked.keys = in.checked.keys[:0]; cap(in.checked.keys) > 4*batchMembers {
 		in.checked.keys = nil
 	}
-	set, noRoom := in.book.engine.Shards, in.book.engine.VolumeRefusal(len(frame))
+	set := in.book.engine.Shards
+	in.checked.noRoom, in.checked.frameBytes = in.book.engine.VolumeRefusal(len(frame)), len(frame)
 	in.checked.needs.Reset()
 	in.checked.whole = in.checked.whole[:0]
 	for r.Word(); r.More(); {
@@ -147,9 +152,6 @@ func (in *Inlet) Check(frame []byte) error {
 			}
 			if err := key.admit(in.book.engine); err != nil {
 				return err
-			}
-			if noRoom != nil && key.hasValues() { // nothing is lost: the next link sends the key as it is by then
-				return noRoom
 			}
 			in.checked.keys = append(in.checked.keys, checkedKey{key.database, m.partition, shard.Hash(key.key)})
 			if in.book.mayReadDisk() {
@@ -200,10 +202,10 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 		p := b.partitions[m.partition]
 		switch m.kind {
 		case kindChanges:
-			if !p.seen.Covers(m.seen.Of(in.site)) {
+			isNews := !p.seen.Covers(m.seen.Of(in.site))
+			if err = in.takeChanges(r, p, token); isNews && !in.skips(p) {
 				*millis = max(*millis, ledger.DotOf(0, m.seen.Last(in.site)).Millis())
 			}
-			err = in.takeChanges(r, p, token)
 		case kindWhole:
 			err = in.takeWhole(r, p, token)
 		case kindOffer:
@@ -211,11 +213,16 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 		case kindDigest, kindFullDigest:
 			in.digests[p.number] = peerDigest{seen: slices.Clone(m.seen), sum: m.sum, isFull: m.kind == kindFullDigest}
 		}
-		if m.kind != kindOffer && err == nil && (m.hasKeys() && !in.behind.Has(p.number) || p.seen.Covers(m.seen)) {
+		if m.kind != kindOffer && err == nil && (m.hasKeys() && !in.skips(p) || p.seen.Covers(m.seen)) {
 			b.noteCopy(in.site, p)
 		}
 	}
 	return err
+}
+
+// skips reports whether the link has left out changes of a partition, and so takes no later ones.
+func (in *Inlet) skips(p *partition) bool {
+	return in.behind.Has(p.number) || in.refused.partitions.Has(p.number)
 }
 
 // skewMillis is how far the clock of another site may be ahead before that is counted.
@@ -234,6 +241,9 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 	}
 	if in.behind.Has(p.number) || len(in.unreadable[p.number]) > 0 {
 		in.fallBehind(r, p)
+		return nil
+	}
+	if in.refuses(r, p, takenNames{}) {
 		return nil
 	}
 	in.recoverRemovals(p)
@@ -303,7 +313,7 @@ func (in *Inlet) finish(p *partition) {
 // takeOffer asks for a partition that the other site has settled without this one. If each has done so without the
 // other, that with the higher number asks.
 func (in *Inlet) takeOffer(p *partition) {
-	if m := &in.message; !p.seen.Covers(m.horizon.Floor) && (m.seen.Covers(p.horizon.Floor) || in.book.site > in.site) {
+	if m := &in.message; !p.seen.Covers(m.horizon.Floor) && (m.seen.Covers(p.horizon.Floor) || in.book.site > in.site) && !in.wasRefused(p) {
 		in.miss(p)
 	}
 }
@@ -336,6 +346,9 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	mine := in.keys.take(nil, p.number, nil)
 	if !in.canTakeWhole(*r, p) {
 		in.fallBehind(r, p)
+		return nil
+	}
+	if in.refuses(r, p, mine) {
 		return nil
 	}
 	in.behind.Remove(p.number)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"slices"
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
@@ -147,12 +146,6 @@ func (m *keyMessage) check(of *message, databases int) error {
 		return ledger.ErrMalformed
 	}
 	return nil
-}
-
-// hasValues reports whether the key brings more than removals and deadlines.
-func (m *keyMessage) hasValues() bool {
-	return ledger.Any(m.head.Text.Writes, ledger.Holds) ||
-		slices.ContainsFunc(m.members, func(m member) bool { return ledger.Any(m.place.Writes, ledger.Holds) })
 }
 
 // admit refuses a key, which has passed check, if it has members of a type that the site's cluster may not write yet.

@@ -1,0 +1,123 @@
+package merging
+
+import (
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// A site whose disk is full refuses growth from its peers too, but needs their removals to get room. A message is all or nothing,
+// and may have both:
+//
+//  1. A message with values is taken only if it frees twice what it brings, and so counts as a deletion.
+//  2. Otherwise its partition is refused for the rest of the link, since later messages build on this one. The others go on.
+//  3. The link ends when there is room, and the next one sends the keys as they are by then. It also ends, after a pause, if
+//     a refused partition has changed again: by now its removals may outweigh its values.
+
+// A refusal is what an Inlet has refused for lack of room.
+type refusal struct {
+	partitions PartitionSet
+	cause      error
+	frameBytes int // the longest frame
+	// lastMillis is when a partition was last added. outdated says that one has had another message.
+	lastMillis int64
+	outdated   bool
+}
+
+// The pause of step 3 lasts at least refusalMillisMin, and refusalTimes as long as the link took to bring what was refused.
+const refusalMillisMin, refusalTimes = 3000, 10
+
+// Refusal returns why the link is to end, nil as a rule. It is called at each tick.
+func (in *Inlet) Refusal() error {
+	r, e := &in.refused, in.book.engine
+	if r.partitions.IsEmpty() {
+		return nil
+	}
+	paused := e.NowMillis()-r.lastMillis > max(refusalMillisMin, refusalTimes*(r.lastMillis-in.beganMillis))
+	if r.outdated && paused || e.VolumeRefusal(r.frameBytes) == nil {
+		return r.cause
+	}
+	return nil
+}
+
+// wasRefused reports whether a message, which is not taken then, is of a refused partition.
+func (in *Inlet) wasRefused(p *partition) bool {
+	was := in.refused.partitions.Has(p.number)
+	in.refused.outdated = in.refused.outdated || was
+	return was
+}
+
+// refuses is steps 1 and 2 for a message with keys, which it skips if it returns true. mine are the keys of a partition that comes whole.
+func (in *Inlet) refuses(r *ledger.Reader, p *partition, mine takenNames) bool {
+	if !in.wasRefused(p) {
+		if in.checked.noRoom == nil || in.isDeletion(*r, p, mine) {
+			return false
+		}
+		refused := &in.refused
+		refused.partitions.Add(p.number)
+		refused.cause, refused.frameBytes = in.checked.noRoom, max(refused.frameBytes, in.checked.frameBytes)
+		refused.lastMillis = in.book.engine.NowMillis()
+	}
+	for in.next(r) {
+	}
+	return true
+}
+
+// isDeletion is the condition of step 1.
+func (in *Inlet) isDeletion(r ledger.Reader, p *partition, mine takenNames) bool {
+	b, whole := in.book, in.message.kind == kindWhole
+	brought, freed := 0, 0
+	for _, ref := range mine.refs {
+		n := mine.name(ref)
+		if k := b.open(n.database, n.key, p); !in.unreadable.has(k) {
+			freed += k.shownBytes()
+		}
+	}
+	for theirs := new(keyMessage); theirs.read(&r); {
+		if brought += theirs.valueBytes(); !whole {
+			freed += b.open(theirs.database, theirs.key, p).replacedBytes(theirs)
+		}
+	}
+	return brought == 0 || freed >= 2*brought && b.engine.ReserveRefusal(brought) == nil
+}
+
+// valueBytes is the size of the values that a key brings, with their names.
+func (m *keyMessage) valueBytes() (bytes int) {
+	add := func(name []byte, p *ledger.Place) {
+		for _, w := range p.Writes {
+			if w.State == ledger.Holds {
+				bytes += 1 + len(name) + len(w.Value)
+			}
+		}
+	}
+	add(m.key, &m.head.Text)
+	for i := range m.members {
+		add(m.members[i].name, &m.members[i].place)
+	}
+	return bytes
+}
+
+// replacedBytes is about how much of the key a change removes or overwrites, as valueBytes counts it.
+func (k *key) replacedBytes(theirs *keyMessage) (bytes int) {
+	seen := k.partition.seen
+	replaces := func(p *ledger.Place) bool { return len(p.Writes) > 0 && !p.Within(seen) }
+	if replaces(&theirs.head.Text) || !seen.Covers(theirs.head.Clears) {
+		return k.shownBytes()
+	}
+	for i := range theirs.members {
+		if m := &theirs.members[i]; replaces(&m.place) {
+			if v := k.shown(m.name); v.Exists {
+				bytes += 1 + len(m.name) + len(v.Bytes)
+			}
+		}
+	}
+	return bytes
+}
+
+// shownBytes is the size of the key's data, as valueBytes counts it.
+func (k *key) shownBytes() (bytes int) {
+	if e := k.entry(); typeOf(e) == object.String {
+		return 1 + len(k.name) + e.StringLen()
+	}
+	k.eachShown(func(name []byte, v ledger.Value) { bytes += 1 + len(name) + len(v.Bytes) })
+	return bytes
+}
