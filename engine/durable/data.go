@@ -27,7 +27,6 @@ import (
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
-	"hyperkv/persist/wal"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -293,7 +292,7 @@ func (d *Data) journalOptions() journal.Options {
 		Policy:       journal.Policy(d.policy.Load()),
 		Staging:      stagings[d.engine.Params.String("aof_staging")],
 		SegmentBytes: d.segmentBytes(), StagedBytes: d.stagedBytes(),
-		Lender:       wal.NewLender(int(accounts.LongRecords.OrCeiling(d.engine.Params.Int("maxmemory")))),
+		LentBytes:    int(accounts.LongRecords.OrCeiling(d.engine.Params.Int("maxmemory"))),
 		Checkpointed: d.checkpointed(),
 		ByPartition:  d.engine.Shards.Router.ByPartition(),
 		Player: func(log, shards int, byPartition bool) journal.Player {

@@ -63,8 +63,8 @@ type Options struct {
 	Player func(log, shards int, byPartition bool) Player
 	// Cursor, if set, follows a Replay. All players must be CursorPlayers then.
 	Cursor *Cursor
-	// Lender, if set, bounds the memory for the long records that the logs replay side by side.
-	Lender *wal.Lender
+	// LentBytes, unless it is 0, bounds the memory for the long records that the logs replay side by side.
+	LentBytes int
 	// Resumable has Open prepare the journal for a Replay with a Cursor.
 	Resumable bool
 	// Progress is told what has been played, in bytes, by several goroutines; an error of
@@ -104,6 +104,7 @@ type Journal struct {
 	logs     []*shardLog
 	wals     []*wal.Log        // of logs
 	logDisk  sharedFolderSyncs // o.Disk
+	lender   *wal.Lender       // nil without o.LentBytes
 	identity uint64
 	opened   time.Time
 	policy   atomic.Int32

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"hyperkv/persist/disk"
-	"hyperkv/persist/wal"
 )
 
 // An overlapWatcher counts the units that it plays, and how many of them at once.
@@ -48,7 +47,7 @@ func replayLongRecords(t *testing.T, others func(log, round int) []int) *overlap
 		}
 	}
 	must(t, j.Close())
-	o.Lender = wal.NewLender(longRecordBytes * 5 / 2)
+	o.LentBytes = longRecordBytes * 5 / 2
 	_, err = Replay(o)
 	if must(t, err); w.units != longRecordLogs*longRecordRounds {
 		t.Errorf("%d units were played", w.units)

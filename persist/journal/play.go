@@ -150,6 +150,9 @@ func prepare(o Options, begin bool) (j *Journal, m *meta, err error) {
 	j = &Journal{o: o, logDisk: sharedFolderSyncs{Disk: o.Disk}, opened: time.Now(), unwritten: newLogSet(o.Shards), unsynced: newLogSet(o.Shards),
 		stop: make(chan struct{}), done: make(chan struct{}), marks: make(chan waitingMark, marksWaitingMax)}
 	j.policy.Store(int32(o.Policy))
+	if o.LentBytes > 0 {
+		j.lender = wal.NewLender(o.LentBytes)
+	}
 	if begin {
 		if err := o.Disk.MakeDir(o.Dir); err != nil {
 			return nil, nil, fmt.Errorf("open the journal: %w", err)
@@ -300,7 +303,7 @@ func (j *Journal) options(g generation, log int) wal.Options {
 func (j *Journal) begun(g generation, log int) wal.Options {
 	o := j.options(g, log)
 	o.Begun, o.Padded, o.NoPowerLoss = true, g.Padded, g.Boot != "" && g.Boot == j.o.Boot
-	o.Loan = j.o.Lender.NewLoan()
+	o.Loan = j.lender.NewLoan()
 	if len(g.Ends) > 0 {
 		o.Durable = g.Ends[log]
 	}
