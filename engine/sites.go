@@ -43,4 +43,10 @@ func (e *Engine) Sites() Sites {
 }
 
 // RefuseWritesOfSite refuses the writes of clients, which would reach no other site, until it is called with nil.
-func (e *Engine) RefuseWritesOfSite(refusal *resp.Error) { e.siteRefusal.Store(refusal) }
+func (e *Engine) RefuseWritesOfSite(why error) {
+	var refusal *resp.Error
+	if why != nil {
+		refusal = new(resp.Error("MISCONF " + why.Error()))
+	}
+	e.siteRefusal.Store(refusal)
+}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"hyperkv/cluster/sitelink"
-	"hyperkv/resp"
 )
 
 // Two servers with one site_id would both be sent changes, and the reports of either would count as the site's
@@ -216,13 +215,7 @@ func (d *Desk) isLinked() bool {
 }
 
 // reviewDuplicate has writes refused by whyDuplicate.
-func (s *Site) reviewDuplicate() {
-	var refusal *resp.Error
-	if why := s.whyDuplicate(); why != nil {
-		refusal = new(resp.Error("MISCONF " + why.Error()))
-	}
-	s.engine.RefuseWritesOfSite(refusal)
-}
+func (s *Site) reviewDuplicate() { s.engine.RefuseWritesOfSite(s.whyDuplicate()) }
 
 // warnOfDuplicate logs a refused duplicate, at most once a minute for a site.
 func (ps *peers) warnOfDuplicate(site int, from net.Addr) {
