@@ -89,7 +89,7 @@ func TestCluster(t *testing.T) {
 	// The job reaches all leaders, as its user, also for a client that follows MOVED.
 	fill(t, c, "old:", 2000)
 	tenant := cluster.Dial(t, 1)
-	do(t, tenant, "ACL SETUSER tenant on nopass ~old:* +bulkdel +scan +unlink +asking")
+	do(t, tenant, "ACL SETUSER tenant on nopass ~old:* %R~new:* +bulkdel +scan +unlink +asking")
 	do(t, tenant, "AUTH tenant any")
 	do(t, tenant, "ASKING")
 	reportOf(do(t, tenant, "BULKDEL DRYRUN *")).has(t, "matched=2000 denied=100")
