@@ -186,9 +186,11 @@ func (n *Network) admit(conn net.Conn) (Identity, error) {
 		return Identity{}, err
 	}
 	theirs, password := transcript("caller", caller, callee), ""
-	if i := slices.IndexFunc(t.passwords, func(p string) bool { return hmac.Equal(last.Proof, proof(p, theirs)) }); i >= 0 {
-		password = t.passwords[i]
-	} else if !t.signedBy(last, theirs) {
+	i := slices.IndexFunc(t.all, func(p string) bool { return hmac.Equal(last.Proof, proof(p, theirs)) })
+	if i >= 0 {
+		password = t.all[i]
+	}
+	if proved := i >= 0 && slices.Contains(t.passwords, password); !proved && !t.signedBy(last, theirs) {
 		return Identity{}, n.refuse(conn, caller, t.refusal)
 	}
 	err = writeNote(conn, n.credentials(password, transcript("callee", caller, callee)))

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// A Lock keeps newcomers out of a port that has no password, once clients need one. It holds in both directions, since a callee
+// A Lock keeps newcomers out of a port that has no password, or one that clients have lost. It holds in both directions, since a callee
 // can change the caller's data too. Peers that are known go on as before; they are told apart by their key pairs or by their Instance.
 // So a locked port does not tell its Instance to a newcomer that calls.
 type Lock struct {
@@ -14,13 +14,16 @@ type Lock struct {
 	Knows func(other Identity) bool
 	// Password, if set, is one more password of the port.
 	Password string
+	// Revoked are passwords of the port that admit no newcomer, like the empty one.
+	Revoked []string
 	// Refusal says what a newcomer needs.
 	Refusal string
 }
 
 // terms say how the other end of a connection is admitted.
 type terms struct {
-	passwords []string // the current one first
+	// all are the node's passwords, the current one first, and passwords those that admit the other end.
+	all, passwords []string
 	// key, if set, admits the other end by its signature, whichever password it has.
 	key     ed25519.PublicKey
 	refusal error
@@ -30,12 +33,13 @@ type terms struct {
 // termsFor takes the other end's greeting.
 func (n *Network) termsFor(other note) terms {
 	lock := n.lock()
-	t := terms{passwords: n.passwords(lock), refusal: errPassword}
+	all := n.passwords(lock)
+	t := terms{all: all, passwords: all, refusal: errPassword}
 	if n.o.KeyOf != nil {
 		t.key = n.o.KeyOf(other.From)
 	}
 	if lock != nil && !lock.Knows(Identity{other.From, other.Instance}) {
-		t.passwords = slices.DeleteFunc(t.passwords, func(password string) bool { return password == "" })
+		t.passwords = slices.DeleteFunc(slices.Clone(all), func(p string) bool { return p == "" || slices.Contains(lock.Revoked, p) })
 		t.refusal, t.locked = errors.New(lock.Refusal), true
 	}
 	return t

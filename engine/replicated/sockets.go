@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 
 	"hyperkv/cluster/peer"
 	"hyperkv/internal/config"
@@ -15,7 +16,7 @@ import (
 // listen opens the port for other nodes.
 func (d *Dataset) listen() error {
 	if d.o.Params.String("cluster_password_previous") != "" {
-		d.log.Warn("cluster_password_previous is accepted too: remove it once all nodes have the new cluster_password")
+		d.log.Warn("cluster_password_previous is accepted too: remove it once all nodes have the new password")
 	}
 	passwordOptional, tlsOptional := d.o.Config.Securing()
 	if passwordOptional || tlsOptional {
@@ -63,13 +64,13 @@ func (d *Dataset) guard(h config.ListenHost) error {
 
 // lock is node.Options.Lock.
 func (d *Dataset) lock() *peer.Lock {
-	accounts := d.engine.Accounts
-	if !accounts.BypassedBy(config.NodePort) {
+	accounts, revoked := d.engine.Accounts, d.revokedPasswords()
+	if !accounts.BypassedBy(config.NodePort) && len(revoked) == 0 {
 		return nil
 	}
-	lock := &peer.Lock{Password: accounts.FullAccessPassword(), Refusal: "the cluster's clients need a password, so a new node needs one too: "}
+	lock := &peer.Lock{Password: accounts.FullAccessPassword(), Revoked: revoked, Refusal: "the cluster's clients need a password, so a new node needs one too: "}
 	switch {
-	case d.password() != "":
+	case d.o.Params.String("cluster_password") != "":
 		lock.Refusal += "give it the cluster_password"
 	case lock.Password != "":
 		lock.Refusal += "start it with the clients' password in auth_password"
@@ -77,6 +78,16 @@ func (d *Dataset) lock() *peer.Lock {
 		lock.Refusal += "give all nodes a cluster_password, by way of cluster_securing"
 	}
 	return lock
+}
+
+// revokedPasswords returns the passwords between nodes that were the clients', and are no longer.
+func (d *Dataset) revokedPasswords() []string {
+	u := d.engine.Accounts.Default().User()
+	if d.o.Params.String("cluster_password") != "" || !u.Enabled() {
+		return nil
+	}
+	return slices.DeleteFunc([]string{d.o.Config.AuthPassword, d.o.Params.String("cluster_password_previous")},
+		func(password string) bool { return password == "" || u.Accepts([]byte(password)) })
 }
 
 // serverTLS asks a node for its certificate, whatever is asked of clients.

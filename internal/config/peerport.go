@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net"
 	"slices"
 	"strconv"
@@ -69,6 +70,7 @@ func (p PeerPort) TakesAnybody(c *Config) bool {
 
 // PinPeerPasswords is called when auth_password changes. The passwords of both ports default to that of the start, so after
 // CONFIG REWRITE the next start would have other passwords than the server's peers. The settings therefore get their present meaning.
+// For nodes the old password only becomes the previous one, which then admits no newcomer.
 func (c *Config) PinPeerPasswords(p *Params) {
 	if c.Text("site_id") != "0" && p.String(SitePort.password) == "" {
 		p.Note(SitePort.password, c.AuthPassword)
@@ -76,7 +78,7 @@ func (c *Config) PinPeerPasswords(p *Params) {
 	switch _, noTLS := c.Securing(); {
 	case !c.EnableClustering || p.String(NodePort.password) != "":
 	case c.AuthPassword != "":
-		p.Note(NodePort.password, c.AuthPassword)
+		p.Note("cluster_password_previous", cmp.Or(p.String("cluster_password_previous"), c.AuthPassword))
 	case noTLS:
 		p.Note("cluster_securing", "both")
 	default:

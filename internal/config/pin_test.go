@@ -16,11 +16,11 @@ func TestPeerPasswordsOutlastAChangeOfTheClientsPassword(t *testing.T) {
 		}
 		p := NewParams(c)
 		c.PinPeerPasswords(p)
-		if got := strings.Join([]string{p.String("cluster_password"), p.String("cluster_securing"), p.String("site_password")}, ","); got != want {
+		if got := strings.Join([]string{p.String("cluster_password"), p.String("cluster_password_previous"), p.String("cluster_securing"), p.String("site_password")}, ","); got != want {
 			t.Errorf("%v: %s, want %s", settings, got, want)
 		}
 	}
-	f(map[string]string{}, ",password,")
-	f(map[string]string{"auth_password": "first"}, "first,no,first")
-	f(map[string]string{"auth_password": "first", "cluster_password": "nodes", "site_password": "sites"}, "nodes,no,sites")
+	f(map[string]string{}, ",,password,")
+	f(map[string]string{"auth_password": "first"}, ",first,no,first")
+	f(map[string]string{"auth_password": "first", "cluster_password": "nodes", "site_password": "sites"}, "nodes,,no,sites")
 }

@@ -73,6 +73,35 @@ func TestNodesStayTogetherWhateverTheClientsPassword(t *testing.T) {
 	})
 }
 
+// The password between the nodes is the auth_password of their start.
+func TestRevokedPasswordAdmitsNoNode(t *testing.T) {
+	for name, revoke := range map[string]string{"password": "CONFIG SET requirepass new", "user": "ACL SETUSER default resetpass >new"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := story{t, testkit.NewCluster(t, 2, strings.Fields("--cluster-election-timeout 1500 --replication-factor 2 --cluster-shards 1 --requirepass old")...)}
+			s.Start(t, a)
+			s.Start(t, b)
+			s.awaitKeys(a, b)
+			s.client(a).awaits("AUTH old;SET k private", "OK; OK")
+			s.client(a).expect("AUTH old;"+revoke, "OK; OK")
+			s.client(b).awaits("AUTH new;PING", "OK; PONG")
+			s.Start(t, c)
+			s.logs(c, "so a new node needs one too")
+			s.Kill(t, c)
+
+			s.Kill(t, b) // a member may still show the old password, as on the way to a cluster_password
+			s.Start(t, b, "--cluster-password", "nodes", "--cluster-password-previous", "old")
+			s.client(b).awaits("AUTH new;SET k later", "OK; OK")
+			s.Kill(t, b)
+			s.Start(t, b)
+
+			s.client(a).awaits("AUTH new;CONFIG SET requirepass newer", "OK; OK")
+			s.Start(t, c, "--requirepass", "newer")
+			s.client(c).awaits("AUTH newer;GET k", "OK; later")
+		})
+	}
+}
+
 // Clients can read a node's ID. Here a node has a member's ID and address, but not its key.
 func TestLockedClusterTakesNoIDForAProof(t *testing.T) {
 	tell(t, 2, "--replication-factor 2 --cluster-shards 1", func(s story) {
