@@ -61,8 +61,11 @@ func newState(d *Dataset, group int, shards []*shard.Shard) *state {
 	return &state{Dataset: d, group: group, shards: shards, applier: d.engine.NewApplier()}
 }
 
-// isLoading reports whether the node's replica has yet to catch up with its log.
+// isLoading reports whether the node's replica has yet to catch up with its log. A start names the replicas only once it has started all.
 func (s *state) isLoading() bool {
+	if s.node.Topology() == nil {
+		return true
+	}
 	r := s.node.Replica(s.group)
 	return r != nil && r.Loading()
 }
