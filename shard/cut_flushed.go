@@ -56,7 +56,7 @@ func (s *Shard) shedFlushed() {
 	}
 	all, allowed := s.set.FlushedBytes(), accounts.WithheldValues.Of(limit)
 	if l.Bytes == 0 {
-		allowed = accounts.SnapshotQueues.Of(limit)
+		allowed = min(accounts.SnapshotQueues.Of(limit), limit/unspilledParts+1) // the share has a floor
 	}
 	excess := min(max(s.set.Used(), s.set.Bytes())+all-limit, all) // on a node, Used may leave out the shards that it follows
 	if all <= allowed || excess <= 0 {
