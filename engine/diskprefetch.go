@@ -291,7 +291,10 @@ func (e *Engine) Fetch(changes []Change) *shard.Lease {
 	if !e.hasBackend() {
 		return nil
 	}
-	e.Shards.AwaitRoom()
+	// A replica would wait in vain for each command of a batch. Its link pauses behind the batch, where that can be ended.
+	if e.diskRoom.stalled.Load() == nil || !e.appliesReplicationStream() {
+		e.Shards.AwaitRoom()
+	}
 	var needs shard.Needs
 	var keys keyFinder
 	for _, change := range changes {

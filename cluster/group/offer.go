@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"hyperkv/internal/diskspace"
 )
 
 // A follower whose next entry has been dropped is offered the leader's snapshot. It fetches that beside Raft,
@@ -73,7 +75,8 @@ func (in *instance) servePart(to string, q *request) (answer, error) {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.last != nil && q.offset+uint64(len(o.last.part)) == o.offset {
+	isOutdated := q.offset == 0 && in.snapshot.Load().index > o.at.index // the newer one may fit where this has not
+	if o.last != nil && q.offset+uint64(len(o.last.part)) == o.offset && !isOutdated {
 		return *o.last, nil
 	}
 	if o.ends.IsZero() || q.offset != o.offset {
@@ -110,6 +113,9 @@ func (a *applier) beginFetch(o offered) {
 			defer a.restoring.Add(-1)
 		}
 		err := a.o.Log.SaveSnapshot(func(body io.Writer) ([]byte, error) { return in.fetch(ctx, o, body) })
+		if err == nil || diskspace.Exhausted(err) {
+			a.snapshotUnfit.Store(err != nil)
+		}
 		if a.fetchFailed.Store(err != nil); err != nil {
 			a.logger.Warn("the leader's snapshot was not fetched", "leader", o.by, "error", err)
 			pause(ctx, a.timeout)

@@ -77,6 +77,9 @@ func (in *instance) receiveAppend(header raft.RPCHeader, q *request) (answer, er
 	resp, err := pass[raft.AppendEntriesResponse](in, &raft.AppendEntriesRequest{
 		RPCHeader: header, Term: q.term, PrevLogEntry: q.at.index, PrevLogTerm: q.at.term, Entries: q.entries, LeaderCommitIndex: committed,
 	})
+	if resp.Success && len(q.entries) > 0 && in.snapshotUnfit.Load() {
+		in.snapshotUnfit.Store(false)
+	}
 	if resp.Success && q.committed > 0 {
 		if told := min(q.committed, q.matched.index); told > in.committed.Load() && in.has(q.matched) {
 			committed = told

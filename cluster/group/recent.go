@@ -47,10 +47,26 @@ func (r *recent) put(index uint64, entries []*raft.Log) {
 	}
 	spare := max(nodeRecentBytes-int(r.nodeBytes.Load())+before, recentBytesMin)
 	for len(r.entries) > recentEntriesMax || r.bytes > recentBytesMax || r.bytes > spare && len(r.entries) > len(entries) {
-		r.bytes -= len(r.entries[0].Data)
-		r.entries[0], r.entries = nil, r.entries[1:]
+		r.dropFirst()
 	}
 	r.nodeBytes.Add(int64(r.bytes - before))
+}
+
+// dropBefore forgets the entries that the log has dropped, so that a follower which lacks them is offered the snapshot.
+func (r *recent) dropBefore(index uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before := r.bytes
+	for len(r.entries) > 0 && r.entries[0].Index < index {
+		r.dropFirst()
+	}
+	r.nodeBytes.Add(int64(r.bytes - before))
+}
+
+// dropFirst needs mu.
+func (r *recent) dropFirst() {
+	r.bytes -= len(r.entries[0].Data)
+	r.entries[0], r.entries = nil, r.entries[1:]
 }
 
 // detach takes the entries of a replica that has stopped out of the node's sum.

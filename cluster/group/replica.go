@@ -93,6 +93,9 @@ type Replica struct {
 	fetchFailed atomic.Bool  // the last fetch of a snapshot has failed
 	backlog     backlog
 
+	// snapshotUnfit says that the disk had no room for the leader's snapshot, and that no entries have come since.
+	snapshotUnfit atomic.Bool
+
 	// What it is told.
 	claim          atomic.Pointer[claim] // of the opening that is to make it lead
 	transferring   atomic.Bool

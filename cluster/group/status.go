@@ -46,6 +46,9 @@ func (r *Replica) Leader() string {
 // Loading is Status.Loading.
 func (r *Replica) Loading() bool { return r.loading.Load() }
 
+// LacksRoomForSnapshot reports whether the replica is behind because the leader's snapshot does not fit.
+func (r *Replica) LacksRoomForSnapshot() bool { return r.snapshotUnfit.Load() }
+
 // Restoring reports whether the replica is loading a snapshot, or fetching one from the leader. The retries of a failed fetch
 // do not count: they may never end.
 func (r *Replica) Restoring() bool { return r.restoring.Load() > 0 }

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,6 +61,8 @@ func (s *storage) write(change func() error) error { return s.watch(&s.writingSi
 // dropBefore is Log.DropBefore. It is watched too, since the proposer gives Raft nothing to write meanwhile.
 func (s *storage) dropBefore(index uint64, spareBytes int64) {
 	_ = s.watch(&s.droppingSince, func() error { return s.log.DropBefore(index, spareBytes) }) // an error stops the replica
+	first, _ := s.log.Bounds()
+	s.recent.dropBefore(cmp.Or(first, index))
 }
 
 // watch watches over a change of the log.

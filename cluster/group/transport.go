@@ -56,11 +56,12 @@ func (in *instance) call(ctx context.Context, to string, q *request) (answer, er
 }
 
 // insist is append until the follower answers or is none any more. Raft would pause for longer after each
-// failure, and leave a follower that is back without entries for up to ten seconds.
+// failure, and leave a follower that is back without entries for up to ten seconds. It also ends when the log has dropped the
+// entries: a follower without room for them may have room for the snapshot.
 func (c *contacts) insist(to string, q *request) (answer, error) {
 	for a, err := c.append(to, q); ; a, err = c.append(to, q) {
-		if err == nil {
-			return a, nil
+		if err == nil || len(q.entries) > 0 && c.in.storage.entry(q.entries[0].Index) == nil {
+			return a, err
 		}
 		c.hurry() // a deferred follower may be needed now
 		for failed := time.Now(); !c.of(to).sent.After(failed); {

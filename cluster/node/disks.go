@@ -59,7 +59,8 @@ func (n *Node) diskOf(id string) diskspace.Level {
 
 func (n *Node) ownDisk() diskspace.Level {
 	for log := range n.byLog {
-		if n.byLog[log].lacksRoom.Load() {
+		r := &n.byLog[log]
+		if running := r.running.Load(); r.lacksRoom.Load() || running != nil && running.LacksRoomForSnapshot() {
 			return diskspace.Spent
 		}
 	}

@@ -24,6 +24,8 @@ import (
 //  4. Behind an automatic snapshot, older snapshots are deleted with their part of the AOF while room is short: see lacksRoom.
 //     They are also deleted before an early rewrite that needs their space.
 //  5. The commit log, which only saves syncs, gets an eighth of the free space, and none that is not spare.
+//  6. A replica cannot refuse growth. It gives up an AOF that goes on growing although no rewrite fits, and so keeps
+//     the free space for a snapshot of fewer data.
 //
 // Writers wait only for a rewrite that can help: not for a snapshot that cannot fit, after rewriteTriesMax rewrites in a row that failed or
 // made no room, or for a rewrite that itself waits for a replica's snapshot, whose reader may take any time. If the reserve
@@ -42,10 +44,13 @@ type logBudget struct {
 	failedDatasetBytes atomic.Int64
 	// cutting says that the saver has got the engine's Cutting for that snapshot.
 	cutting atomic.Bool
+	// overdrawn is the journal that has grown by half a reserve since a rewrite has last fitted; nil as a rule.
+	overdrawn atomic.Pointer[journal.Journal]
 	// warned says that the server log has told of waiting writers. retry paces the rewrites of a short volume for which nobody waits.
-	// Owned by Data.review.
-	warned bool
-	retry  retry
+	// unfitBytes is the size of the AOF since which no rewrite fits, or 0. Owned by Data.review.
+	warned     bool
+	retry      retry
+	unfitBytes int64
 
 	mu sync.Mutex // guards what follows
 	// snapshotBytes is the size of the last snapshot, and datasetBytes what its data took of memory.
@@ -355,6 +360,7 @@ func (d *Data) reviewBudget(refused bool) {
 	r := d.measureRoom(j, b.removableBytes(j))
 	j.BoundCommitLog(r.freeBytes / marginParts)
 	j.BarCommitLog(r.spareBytes)
+	b.reviewOverdraft(j, r)
 	allowanceBytes := int64(unlimitedBytes)
 	if !refused {
 		allowanceBytes = d.reviewRewrite(j, r, state.Running)
@@ -381,6 +387,18 @@ func (d *Data) reviewBudget(refused bool) {
 		d.log.Warn("the AOF has nearly filled the disk: writes wait for its rewrite", "aof_bytes", j.Bytes(), "free_bytes", r.freeBytes)
 	}
 	b.warned = allowanceBytes < 0
+}
+
+// reviewOverdraft is the condition of step 6.
+func (b *logBudget) reviewOverdraft(j *journal.Journal, r logRoom) {
+	if r.fits || !r.short() {
+		b.unfitBytes = 0
+		b.overdrawn.Store(nil)
+	} else if b.unfitBytes == 0 || r.logBytes < b.unfitBytes {
+		b.unfitBytes = r.logBytes
+	} else if r.logBytes-b.unfitBytes > 2*r.gainBytesMin {
+		b.overdrawn.Store(j)
+	}
 }
 
 func (d *Data) setLevel(level diskspace.Level) {

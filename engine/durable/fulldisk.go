@@ -24,8 +24,8 @@ import (
 //
 //   - A start has replayed the journal, and has found no room to open it.
 //   - A snapshot has superseded a failed journal, whose files are then removed to make room.
-//   - A failed journal was given up, because a replica would have to keep ever more of it in memory, or because it keeps a
-//     storage backend from taking checkpoints.
+//   - A journal was given up, because a replica would have to keep ever more of it in memory or would fill the disk with it, or
+//     because it has failed and keeps a storage backend from taking checkpoints.
 //
 // There are two ways back. While the dataset is still what a start would find, the journal is reopened, which needs little
 // room. Otherwise setLog begins a new generation behind a snapshot or checkpoint.
@@ -150,7 +150,23 @@ func (d *Data) logDeadEnd() error {
 	return err
 }
 
-var errSpent = fmt.Errorf("the reserve of the disk is used up: %w", syscall.ENOSPC)
+var (
+	errSpent     = fmt.Errorf("the reserve of the disk is used up: %w", syscall.ENOSPC)
+	errOverdrawn = fmt.Errorf("no snapshot of the primary's data fits: %w", syscall.ENOSPC)
+)
+
+// replicaDeadEnd is why a replica has to give up its journal, nil as a rule. Any goroutine may call it.
+func (d *Data) replicaDeadEnd(j *journal.Journal) error {
+	switch {
+	case j == nil:
+		return nil
+	case d.budget.overdrawn.Load() == j:
+		return errOverdrawn
+	case j.UnwrittenBytes() > unwrittenBytesMax:
+		return j.Failed()
+	}
+	return nil
+}
 
 // repairLog is called once a second, and when a replica waits for its failed journal.
 func (s *saver) repairLog() {
@@ -158,8 +174,8 @@ func (s *saver) repairLog() {
 	if d.displaced.get() != nil || d.backendDeleted.Load() {
 		return
 	}
-	if j := d.journal.Load(); d.streamWaits.Swap(false) && j != nil {
-		if err := j.Failed(); err != nil {
+	if d.streamWaits.Swap(false) {
+		if err := d.replicaDeadEnd(d.journal.Load()); err != nil {
 			d.log.Error("the AOF is given up until a snapshot or checkpoint can be written: the replica goes on in memory", "err", err)
 			s.giveUpLog(err)
 		}
@@ -342,16 +358,16 @@ func (d *Data) AwaitRoom(ctx context.Context, appliedBytes int) error {
 		d.appliedBytes = 0
 	}
 	for logged := false; ; {
-		if j := d.journal.Load(); j != nil && j.UnwrittenBytes() > unwrittenBytesMax {
-			if j.Failed() != nil {
-				d.streamWaits.Store(true)
-				d.saver.kick()
-			}
-		} else if d.backend.Failed() == nil || d.appliedBytes <= unwrittenBytesMax {
+		switch j := d.journal.Load(); {
+		case d.replicaDeadEnd(j) != nil:
+			d.streamWaits.Store(true)
+			d.saver.kick()
+		case j != nil && j.UnwrittenBytes() > unwrittenBytesMax:
+		case d.backend.Failed() == nil || d.appliedBytes <= unwrittenBytesMax:
 			if !d.budget.spent() {
 				return nil
 			}
-		} else if !logged {
+		case !logged:
 			logged = true
 			d.log.Warn("replication pauses until the storage backend can be written")
 		}

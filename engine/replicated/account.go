@@ -21,6 +21,8 @@ import (
 //  4. With less than another reserve to spare, the volume is pressed. All groups take snapshots, and keep no entries before them.
 //  5. With nothing to spare, writers wait for those snapshots if they can free space. Otherwise the volume is short, and the node reports
 //     that: see cluster/node/disks.go. Snapshots are repeated as deletions come, until they have freed the space.
+//  6. While a majority has room, the data goes on growing. A short follower then takes only half a reserve of entries. It keeps the
+//     rest of its free space for the leaders' snapshots, by which it learns of deletions.
 type logBudget struct {
 	leastBytes, percent *atomic.Int64
 	logBytes            func() int64
@@ -36,6 +38,8 @@ type logBudget struct {
 	vainReliefs atomic.Int32
 	// refusedAt is when the node last had no room for a leader's entries, in Unix milliseconds.
 	refusedAt atomic.Int64
+	// keptBytes is the free space that entries leave, 0 as a rule.
+	keptBytes atomic.Int64
 	// holds says that writers wait. Owned by tendVolume.
 	holds bool
 }
@@ -104,11 +108,25 @@ func (d *Dataset) unitBytes() int64 {
 // hasRoom is node.Options.HasRoom.
 func (d *Dataset) hasRoom(bytes int) bool {
 	b := &d.logBudget
-	if !b.pressed.Load() && bytes < longRequestBytes || d.files.store.WritableBytes(d.files.freeBytes()-smallFileBytes) >= int64(bytes)+voteBytes {
+	if !b.pressed.Load() && bytes < longRequestBytes || d.writableBytes(d.files.freeBytes()) >= int64(bytes)+voteBytes {
 		return true
 	}
 	b.refusedAt.Store(time.Now().UnixMilli())
 	return false
+}
+
+// writableBytes is how much the log takes of entries, given so much free space.
+func (d *Dataset) writableBytes(freeBytes int64) int64 {
+	return d.files.store.WritableBytes(freeBytes - smallFileBytes - d.logBudget.keptBytes.Load())
+}
+
+// reviewKept is step 6.
+func (b *logBudget) reviewKept(balance diskspace.Balance, quorum diskspace.Level) {
+	if !b.short.Load() || quorum != diskspace.Roomy {
+		b.keptBytes.Store(0)
+	} else {
+		b.keptBytes.CompareAndSwap(0, max(balance.FreeBytes-balance.ReserveBytes/2, balance.ReserveBytes/2))
+	}
 }
 
 func (b *logBudget) diskLevel() diskspace.Level { return diskspace.Level(b.level.Load()) }
@@ -140,9 +158,10 @@ func (d *Dataset) reviewVolume() {
 		b.vainReliefs.Store(0)
 	}
 	b.holds = short && (reclaimable || b.holds && b.relieving.Load()) && b.vainReliefs.Load() < reliefTriesMax && balance.BulkBytes() > balance.ClaimBytes/2
+	b.reviewKept(balance, d.node.Disks().Quorum)
 	old, level := b.diskLevel(), diskspace.Roomy
 	switch {
-	case store.WritableBytes(balance.FreeBytes-smallFileBytes) < store.SegmentBytes()/2 || time.Since(time.UnixMilli(b.refusedAt.Load())) < refusalMemory:
+	case d.writableBytes(balance.FreeBytes) < store.SegmentBytes()/2 || time.Since(time.UnixMilli(b.refusedAt.Load())) < refusalMemory:
 		level = diskspace.Spent
 	case short && (!b.holds || old != diskspace.Roomy):
 		level = diskspace.Short
@@ -166,8 +185,12 @@ func (d *Dataset) relieveVolume() {
 	b := &d.logBudget
 	var ended time.Time
 	var took time.Duration
+	var datasetBytes int64
 	for dirty := ^uint64(0); node.Tick(d.ctx, volumeEvery, nil); {
 		since := time.Since(ended)
+		for datasetBytes > 2*d.engine.Shards.Bytes() { // the next snapshots take less
+			took, datasetBytes = took/2, datasetBytes/2
+		}
 		switch {
 		case d.topology.Load() == nil:
 			continue
@@ -178,7 +201,7 @@ func (d *Dataset) relieveVolume() {
 			continue
 		}
 		var err error
-		dirty = d.engine.Stats().Dirty
+		dirty, datasetBytes = d.engine.Stats().Dirty, d.engine.Shards.Bytes()
 		took, err = d.relieve()
 		if ended = time.Now(); err != nil || b.short.Load() && b.reclaimable.Load() {
 			b.vainReliefs.Add(1)

@@ -149,7 +149,7 @@ var allowed = []struct {
 	{"persist/disk", []string{"internal/diskspace", "internal/prefetch"}},
 	{"cluster/replication", []string{"resp", "internal/..."}},
 	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/backoff", "internal/diskspace", "internal/longcopy", "internal/slot", "internal/topology"}},
-	{"cluster/group", []string{"internal/longcopy", "internal/watchdog"}},
+	{"cluster/group", []string{"internal/diskspace", "internal/longcopy", "internal/watchdog"}},
 	{"cluster/sitelink", []string{"cluster/peer", "internal/longcopy", "internal/s2block"}},
 	{"cluster/peer", []string{"internal/backoff"}},
 	{"bench", []string{"bench/internal/loads", "bench/internal/numfmt", "resp", "internal/..."}},

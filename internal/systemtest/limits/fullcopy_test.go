@@ -71,3 +71,63 @@ func TestDeletionsAtAPeerMakeRoomAtAFullSite(t *testing.T) {
 		})
 	}
 }
+
+// The primary has a larger disk. The replica's AOF must leave room for a snapshot of what stays.
+func TestDeletionsAtThePrimaryMakeRoomAtAFullReplica(t *testing.T) {
+	const diskBytes, pages, staying = 64 * mib, 900, 150
+	c := newCell(t, asReplica, 2)
+	c.dir = filepath.Join(systemtest.SmallDisk(t, strconv.Itoa(diskBytes)), "data")
+	c.start()
+	primary := testkit.Connect(t, c.peer)
+	for number := range pages {
+		testkit.Must(t, primary, "SET", pageKey(number), page(number))
+	}
+	testkit.AwaitReply(t, c.conn, "(integer) 1", "EXISTS", pageKey(pages-1))
+	c.healthNames(noSpace)
+	deletePages(t, primary, staying, pages)
+	testkit.AwaitReply(t, c.conn, "(integer) 0", "EXISTS", pageKey(pages-1))
+	testkit.Must(t, c.conn, "REPLICAOF", "NO", "ONE")
+	testkit.AwaitReply(t, c.conn, "OK", "SET", "promoted", "1")
+	c.server.Kill()
+	c.peer.Kill()
+	c.restart()
+	hasPages(t, c.conn, 0, staying)
+}
+
+// The other nodes have larger disks. The full one refuses entries, and so learns of the deletions only from snapshots.
+func TestDeletionsMakeRoomAtAFullFollower(t *testing.T) {
+	const diskBytes, pages, staying = 64 * mib, 900, 16
+	cluster := testkit.NewCluster(t, 3, "--cluster-election-timeout", "2000")
+	cluster.Start(t, 0)
+	cluster.Start(t, 1)
+	cluster.Start(t, 2, "--data-dir", systemtest.SmallDisk(t, strconv.Itoa(diskBytes)))
+	cluster.Settle(t)
+	conn := cluster.Dial(t, 0)
+	for number := range pages {
+		testkit.AwaitReply(t, conn, "OK", "SET", pageKey(number), page(number))
+	}
+	testkit.Eventually(t, "the follower to use up its reserve", func() bool { return strings.Contains(cluster.Nodes[2].Log(), "so is its reserve") })
+	deletePages(t, conn, staying, pages)
+	testkit.Eventually(t, "the follower to have room", func() bool {
+		log := cluster.Nodes[2].Log()
+		return strings.LastIndex(log, "the disk has room again") > strings.LastIndex(log, "the disk is ")
+	})
+	cluster.Kill(t, 1)
+	testkit.Eventually(t, "a write that needs the follower", func() bool { return testkit.Ask(t, cluster.Dial(t, 0), "SET", "later", "1") == "OK" })
+}
+
+// The replica's changes crowd its memory, and no checkpoint can take them.
+func TestReplicaWithAFullBackendCanBePromoted(t *testing.T) {
+	const diskBytes, items, itemBytes = 64 * mib, 25_000, 4000
+	needBackend(t, "rocksdb")
+	c := newCell(t, asReplica, 2)
+	c.dir = filepath.Join(systemtest.SmallDisk(t, strconv.Itoa(diskBytes)), "data")
+	c.start("--storage-backend", "rocksdb", "--max-memory", "128mb")
+	testkit.Load(t, testkit.Connect(t, c.peer), items, func(i int) []string {
+		const perPage = pageBytes / itemBytes
+		return []string{"SET", strconv.Itoa(i), page(i / perPage)[i%perPage*itemBytes:][:itemBytes]}
+	})
+	c.logNames("replication pauses")
+	testkit.Must(t, c.conn, "REPLICAOF", "NO", "ONE")
+	testkit.Expect(t, c.conn, "(integer) 1", "EXISTS", "0")
+}
