@@ -124,12 +124,13 @@ func (c *checker) say(format string, args ...any) { fmt.Fprintf(c.out, format+"\
 func (c *checker) folder(name string) string { return filepath.Join(c.dir, name) }
 
 // run reads, and repairs if that is wanted.
-func (c *checker) run() expectedStart {
+func (c *checker) run() (start expectedStart) {
 	c.meter.Begin("checking", BytesIn(c.folder(datadir.Snapshots))+2*BytesIn(c.folder(datadir.Journal)))
 	c.disk = meteredDisk{c.disk, c.meter}
 	c.unloadable, c.snapshotDatabases = map[uint64]error{}, map[uint64]int{}
 	if m := origin.LostManifest(c.dir); m != nil {
 		c.restoreManifest(m)
+		defer func() { c.keepManifestIf(start.err == nil, m) }()
 	} else if origin.LostJournal(c.dir) {
 		c.giveUpJournal()
 	}
@@ -148,7 +149,7 @@ func (c *checker) run() expectedStart {
 		c.detachSnapshot(b.Loaded)
 	}
 	c.readLogs(o, err != nil)
-	start := c.expectStart()
+	start = c.expectStart()
 	if c.replay {
 		c.tryReplay(&start)
 	}

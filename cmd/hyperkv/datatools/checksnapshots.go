@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -77,6 +78,13 @@ func (c *checker) restoreManifest(m *snapshots.Manifest) {
 		c.say("the manifest of snapshot %d cannot be written: %v", m.Number, err)
 	} else {
 		c.say("snapshot %d had lost its manifest, which was written again", m.Number)
+	}
+}
+
+// keepManifestIf undoes restoreManifest unless the directory starts: a repair that fails changes nothing.
+func (c *checker) keepManifestIf(starts bool, m *snapshots.Manifest) {
+	if c.repair && !starts && c.disk.Remove(filepath.Join(c.folder(datadir.Snapshots), m.FileNames()[0])) == nil {
+		c.say("the manifest of snapshot %d was removed again, since a start would be refused in any case", m.Number)
 	}
 }
 
