@@ -97,10 +97,10 @@ func TestFullDisk(t *testing.T) {
 
 		free := disk.fill()
 		keys = p.writeUntilFull(keys)
+		checkpoints := p.fact("storage_checkpoints_total") // now, since one may succeed in the reserve
 		if n := p.during(loads, func() { p.hasNoise(keys) }); n < 200 {
 			t.Errorf("%d values were read from the full disk", n)
 		}
-		checkpoints := p.fact("storage_checkpoints_total")
 		free()
 		p.await("SET 0 v NX", "(nil)")
 		if p.fact("storage_checkpoints_total") == checkpoints {
