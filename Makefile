@@ -193,7 +193,7 @@ stress: $(if $(STRESS_BINARY),,build)
 	cd internal/stress && $(GO) test -tags $(LMDB_TAG) -run '^TestStories$$' -timeout 0 -binary "$(abspath $(or $(STRESS_BINARY),$(BIN)))" $(STRESS)
 
 .PHONY: test-stress
-test-stress: STRESS += -mended
+test-stress: STRESS += -witnesses -mended
 test-stress: stress
 
 FUZZTIME ?= 10m

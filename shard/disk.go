@@ -440,7 +440,7 @@ func (d *shardDisk) grown(bytes int64) {
 type diskCounts struct {
 	stubs, keys, volatile          atomic.Int64
 	demoted, loaded, readUnderTurn atomic.Uint64
-	pagedOut, leafReads            atomic.Uint64
+	pagedOut, leafReads, readAhead atomic.Uint64
 	// hasPaged says that a value in memory may have absent leaves.
 	hasPaged atomic.Bool
 }
@@ -456,6 +456,8 @@ type DiskStats struct {
 	Demoted, Loaded, ReadUnderTurn uint64
 	// PagedOut counts leaves of lists and streams that have left memory, and LeafReads the absent leaves of any type that were read one by one.
 	PagedOut, LeafReads uint64
+	// ReadAhead counts the leaves that were requested before a command needed them.
+	ReadAhead uint64
 }
 
 // DiskStats are those of a set with a Backend. Safe for concurrent use.
@@ -465,6 +467,7 @@ func (set *Set) DiskStats() DiskStats {
 		c := &s.disk.counts
 		sum.Stubs += c.stubs.Load()
 		sum.PagedOut, sum.LeafReads = sum.PagedOut+c.pagedOut.Load(), sum.LeafReads+c.leafReads.Load()
+		sum.ReadAhead += c.readAhead.Load()
 		sum.Demoted, sum.Loaded, sum.ReadUnderTurn = sum.Demoted+c.demoted.Load(), sum.Loaded+c.loaded.Load(), sum.ReadUnderTurn+c.readUnderTurn.Load()
 	}
 	return sum

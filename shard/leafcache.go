@@ -146,6 +146,9 @@ func (c *leafCache) readAhead(g *paging, segments []uint32) {
 		}
 	}
 	if len(batch) > 0 {
+		if c.counts != nil {
+			c.counts.readAhead.Add(uint64(len(batch)))
+		}
 		go readBatch(batch)
 	}
 }

@@ -329,6 +329,7 @@ func (s *Store) Status() engine.StorageStatus {
 		fact("cached_reads_total", "Values that an event loop has read from the page cache, without waiting.", s.counts.cachedReads.Load()),
 		fact("paged_out_total", "Leaves of large lists and streams that have left memory.", int64(values.PagedOut)),
 		fact("leaf_reads_total", "Leaves of large collections that were read from disk one by one.", int64(values.LeafReads)),
+		fact("leaves_read_ahead_total", "Leaves that were requested from disk before a command needed them.", int64(values.ReadAhead)),
 		fact("blocking_reads_total", "Values and leaves that were read while their shard had to wait.", int64(values.ReadUnderTurn)),
 		fact("read_failures_total", "Reads that have failed.", s.counts.readFailures.Load()),
 	}}

@@ -13,6 +13,7 @@ func newCarts(l *workload) application {
 		},
 		remove: func(id int) command { return command{"HDEL", l.collection(id), itoa(id)} },
 		read:   func(id int) command { return command{"HGET", l.collection(id), itoa(id)} },
+		draw:   func(id int) command { return command{"HRANDFIELD", l.collection(id)} },
 		want:   l.value,
 	}.of(l)
 }

@@ -8,5 +8,6 @@ func newPresence(l *workload) application {
 	of := func(name string) func(int) command {
 		return func(id int) command { return command{name, l.collection(id), l.value(id)} }
 	}
-	return records{add: of("SADD"), remove: of("SREM"), read: of("SISMEMBER"), want: func(int) string { return "1" }}.of(l)
+	draw := func(id int) command { return command{"SRANDMEMBER", l.collection(id)} }
+	return records{add: of("SADD"), remove: of("SREM"), read: of("SISMEMBER"), draw: draw, want: func(int) string { return "1" }}.of(l)
 }

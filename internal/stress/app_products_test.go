@@ -14,7 +14,6 @@ func newProducts(l *workload) application {
 		read:   func(id int) command { return command{"JSON.GET", l.key(id), "$.picture"} },
 		want:   func(id int) string { return `["` + l.value(id) + `"]` },
 	}.indexed(l, "JSON", "$.id AS id NUMERIC $.brand AS brand TAG $.views AS views NUMERIC")
-	l.editsItems = true
 	stock := app.step
 	app.step = func(k *worker) error {
 		all, _, _ := k.counts()

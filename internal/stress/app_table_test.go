@@ -29,7 +29,7 @@ type table struct {
 func newTable(l *workload) application {
 	l.itemBytes, l.takesNoRoom, l.prefix = 1, true, "table:{table}"
 	t := &table{workload: l}
-	return application{step: t.step, check: t.check}
+	return application{step: t.step, check: t.check, unexported: t.unexported}
 }
 
 // Do implements testkit.Doer.
@@ -74,6 +74,18 @@ func (t *table) step(k *worker) error {
 
 func (t *table) keyOf(g testkit.Grammar, number int) string { return t.prefix + g.Group + itoa(number) }
 
+func (t *table) keys() (keys []string) {
+	if grammars := t.grammars.Load(); grammars != nil {
+		for _, g := range *grammars {
+			for number := range keysPerGroup {
+				keys = append(keys, t.keyOf(g, number))
+			}
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
 // tableValue is small, and as a TTL outlives the story.
 func tableValue(random *rand.Rand, name, kind string) string {
 	pick := func(words ...string) string { return words[random.IntN(len(words))] }
@@ -99,17 +111,11 @@ func tableValue(random *rand.Rand, name, kind string) string {
 }
 
 func (t *table) check(c *connection) error {
-	grammars := t.grammars.Load()
-	if grammars == nil || t.mayBeEvicted() || t.world.mayHaveEvicted(true) {
+	if t.mayBeEvicted() || t.world.mayHaveEvicted(true) {
 		return nil
 	}
 	digests := map[string]string{}
-	for _, g := range *grammars {
-		for number := range keysPerGroup {
-			digests[t.keyOf(g, number)] = ""
-		}
-	}
-	for key := range digests {
+	for _, key := range t.keys() {
 		replies := c.pipeline(command{"EXISTS", key}, command{"DEBUG", "DIGEST-VALUE", key}) // DEBUG would answer during a load too
 		if err := firstError(replies); err != nil {
 			return err
@@ -120,9 +126,38 @@ func (t *table) check(c *connection) error {
 		t.digests = digests
 	}
 	for key, digest := range digests {
-		if digest != t.digests[key] {
+		if digest != t.digests[key] && !slices.Contains(c.server.incompleteKeys, key) {
 			t.world.report(copiesDiffer, "%s, a %v, differs at %v", key, c.do("TYPE", key), c.server)
 		}
 	}
 	return nil
+}
+
+// plainStream has the fields of XINFO STREAM FULL that tell of idempotent IDs and released entries, for a stream without either.
+var plainStream = map[string]int64{"idmp-duration": 100, "idmp-maxsize": 100, "pids-tracked": 0, "iids-added": 0, "iids-duplicates": 0, "nacked-count": 0}
+
+func isPlainStream(info resp.Value) bool {
+	for i, element := range info.Elems {
+		plain, isField := plainStream[string(element.Str)]
+		if isField && info.Elems[i+1].Int != plain || !isPlainStream(element) {
+			return false
+		}
+	}
+	return true
+}
+
+func (t *table) unexported(c *connection) (keys []string, _ error) {
+	for _, key := range t.keys() { // RENAME can put a stream under any of them
+		replies := c.pipeline(command{"TYPE", key}, command{"XINFO", "STREAM", key, "FULL", "COUNT", "1"})
+		if replies[0].Text() != "stream" {
+			replies = replies[:1]
+		}
+		if err := firstError(replies); err != nil {
+			return nil, err
+		}
+		if len(replies) > 1 && !isPlainStream(replies[1].Value) {
+			keys = append(keys, key)
+		}
+	}
+	return keys, nil
 }

@@ -29,9 +29,8 @@ func (w *world) agreement() error {
 	if !w.has("sites") {
 		return nil
 	}
-	if w.has(exceptions[blockingDigest].in) {
-		defer w.disturb()()
-	}
+	w.digests.Add(1)
+	defer w.digests.Add(1)
 	digests := map[int]int64{}
 	for _, s := range w.entrances() {
 		r := s.ask("CRDT.DIGEST")
@@ -62,7 +61,7 @@ func (w *world) requireAgreement() bool {
 
 // checkData applies laws 1 and 2 to each dataset, and law 3 to each disk.
 func (w *world) checkData() bool {
-	if !w.requireAgreement() || !w.require(staysDown, onEach(w.entrances(), w.checkApplications)) {
+	if !w.requireAgreement() || !w.requireApplications(w.entrances()...) {
 		return false
 	}
 	if w.has("nodes !loss") { // reads show only the leaders' copies
@@ -70,6 +69,12 @@ func (w *world) checkData() bool {
 	}
 	w.require(diskExceeded, w.disksWithin(w.peakBytes()))
 	return true
+}
+
+// requireApplications first gives the servers as long for their indexes as the ceiling of that known fault allows.
+func (w *world) requireApplications(servers ...*server) bool {
+	_ = w.await(time.Duration(indexBuild.ceiling(w)), onEach(servers, (*server).awaitsIndex)) // the checks report an index that is late
+	return w.require(staysDown, onEach(servers, w.checkApplications))
 }
 
 func (w *world) checkApplications(s *server) error {
@@ -120,10 +125,22 @@ func (w *world) checkRestore() bool {
 	return true
 }
 
+// checkExport requires that an export needs --skip-unsupported if it leaves something out, and only then.
 func (w *world) checkExport() bool {
 	file, spare := filepath.Join(w.dir, "disks", "export.rdb"), w.addServer(nil)
-	export := func() error {
-		return errors.Join(os.RemoveAll(file), w.tool("export", "--from", w.entrances()[0].address(), "-o", file))
+	from := w.entrances()[0]
+	export := func() (err error) {
+		if spare.incompleteKeys, err = w.unexportedKeys(from); err != nil {
+			return err
+		}
+		args := []string{"export", "--from", from.address(), "-o", file}
+		if err = errors.Join(os.RemoveAll(file), w.tool(args...)); len(spare.incompleteKeys) == 0 {
+			return err
+		}
+		if err == nil || !strings.Contains(err.Error(), "--skip-unsupported") {
+			return errors.Join(err, fmt.Errorf("export does not ask for --skip-unsupported, though it cannot keep all of %q", spare.incompleteKeys))
+		}
+		return w.tool(append(args, "--skip-unsupported")...)
 	}
 	if w.require(toolFails, export) && w.require(toolFails, func() error { return w.tool("import", file, "--to", spare.address()) }) {
 		w.checkSpare(spare)
@@ -131,53 +148,22 @@ func (w *world) checkExport() bool {
 	return true
 }
 
-func (w *world) checkSpare(spare *server) {
-	w.require(staysDown, func() error { return w.checkApplications(spare) })
-	spare.isLost.Store(true)
-	spare.kill()
-}
-
-// checkCosts applies law 6. Background work only adds to a round, so the cheapest round counts.
-func (w *world) checkCosts() bool {
-	c := w.entrances()[0].connect(w.ctx)
+func (w *world) unexportedKeys(s *server) (keys []string, _ error) {
+	c := s.connect(w.ctx)
 	defer c.close()
 	for _, l := range w.workloads {
-		if l.probe == nil || len(l.items) == 0 {
-			continue
-		}
-		// Each server may read an item a few times, in whole blocks, from its sockets and from its files.
-		bytesMax := int64(len(w.members()) * (64*kib + 4*l.itemBytes))
-		cpuMax := time.Duration(len(w.members())) * (3*time.Millisecond + time.Duration(20*l.itemBytes))
-		next := 0
-		err := w.await(*patience/4, func() error {
-			const requests = 40
-			began := time.Now()
-			bytesBefore, cpuBefore := w.spent()
-			for range requests {
-				next += 7919
-				c.do(l.probe(next % len(l.items))...) // the checks have judged the replies
+		if l.unexported != nil {
+			some, err := l.unexported(c)
+			if keys = append(keys, some...); err != nil {
+				return nil, err
 			}
-			bytes, cpu := w.spent()
-			if cpu-cpuBefore > requests*cpuMax { // work in the background, as on a vector graph, goes on without requests too
-				time.Sleep(time.Since(began))
-				_, cpuLater := w.spent()
-				cpuBefore += cpuLater - cpu
-			}
-			if bytes, cpu = (bytes-bytesBefore)/requests, (cpu-cpuBefore)/requests; bytes > bytesMax || cpu > cpuMax {
-				return fmt.Errorf("%.40q reads %d KiB, and takes %v of CPU", l.probe(0), bytes/kib, cpu)
-			}
-			return nil
-		})
-		if err != nil {
-			w.report(costly, "%v", err)
 		}
 	}
-	return true
+	return keys, nil
 }
 
-func (w *world) spent() (readBytes int64, cpu time.Duration) {
-	for _, s := range w.members() {
-		readBytes, cpu = readBytes+s.readBytes(), cpu+s.cpu()
-	}
-	return readBytes, cpu
+func (w *world) checkSpare(spare *server) {
+	w.requireApplications(spare)
+	spare.isLost.Store(true)
+	spare.kill()
 }

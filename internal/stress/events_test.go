@@ -28,7 +28,7 @@ var events = []*entry{
 
 	{name: "snapshot", begin: send("BGSAVE")},
 	{name: "backup", begin: backup},
-	{name: "flush", begin: flush, weight: 0.5},
+	{name: "flush", begin: flush},
 	{name: "alter-index", needs: "indexed", begin: alterIndex},
 	{name: "new-index", needs: "hash", begin: send("FT.CREATE", "everything", "SCHEMA", "id", "TAG")},
 	{name: "upgrade", traits: "outage", needs: "!rocksdb !followed", begin: upgrade, weight: 0.5},

@@ -66,3 +66,16 @@ func (r reply) lacksIndex() bool {
 	text := strings.ToLower(r.Text())
 	return r.isRefusal() && (strings.Contains(text, "no such index") || strings.Contains(text, "index not found"))
 }
+
+// awaitsIndex sends each application's query, and returns an error if one has timed out behind a build.
+func (s *server) awaitsIndex() error {
+	for _, l := range s.world.workloads {
+		if l.query == nil {
+			continue
+		}
+		if r := s.ask(l.query...); r.isRefusal() && strings.Contains(r.Text(), "the index is being built") {
+			return r.err
+		}
+	}
+	return nil
+}

@@ -3,10 +3,9 @@
 package stress
 
 import (
-	"cmp"
 	"fmt"
+	"math"
 	"slices"
-	"strings"
 
 	"hyperkv/internal/accounts"
 )
@@ -25,9 +24,8 @@ const (
 	copiesDiffer   symptom = "2/copies-differ"
 	indexDiffers   symptom = "2/index-differs"
 
-	// 3. It fits. No known fault excuses twice the bound.
+	// 3. It fits.
 	memoryExceeded symptom = "3/memory"
-	memoryDoubled  symptom = "3/memory-doubled"
 	diskExceeded   symptom = "3/disk"
 
 	// 4. It serves. A server that says it is ready answers a bystander, and has its data.
@@ -46,8 +44,11 @@ const (
 	toolFails       symptom = "5/tool-fails"
 	ignoresSIGTERM  symptom = "5/ignores-sigterm"
 
-	// 6. Cost follows the request, not the data beside it.
-	costly symptom = "6/costly"
+	// 6. Cost follows the request, not the data beside it. That of a start follows what it loads, and an idle server has none.
+	costly        symptom = "6/costly"
+	needlessReads symptom = "6/needless-reads"
+	costlyStart   symptom = "6/costly-start"
+	neverIdle     symptom = "6/never-idle"
 
 	// 7. A refusal has a true cause, and ends when the cause does.
 	falseRefusal symptom = "7/false-refusal"
@@ -64,12 +65,6 @@ func (s *server) peakBytesMax() int64 {
 	if s.primary == nil && w.has(exceptions[slowReplica].in) {
 		most += 256 * mib // the default of client-output-buffer-limit
 	}
-	if w.has(exceptions[largeRecords].in) {
-		most += int64(w.number("shards") * w.number("value"))
-	}
-	if w.has(exceptions[largePartition].in) {
-		most += 6 * w.peakBytes()
-	}
 	return most
 }
 
@@ -81,8 +76,9 @@ func diskBytesMax(s story, dataBytes int64) int64 {
 	return (6*min(dataBytes, s.memoryBytes()) + 256*mib) * 5 / 4
 }
 
-// An exception is a sentence of the manual that limits a law. One with a symptom excuses that symptom in the stories that meet
-// its conditions. Any other puts the writes of a span of time in doubt, excuses one exit, raises a bound, or lets the operator act.
+// An exception is a sentence of the manual that limits a law by design: a fault belongs in knownFaults. One with a symptom excuses that
+// symptom in the stories that meet its conditions. Any other puts the writes of a span of time in doubt, excuses one exit, raises a
+// bound by a stated amount, or lets the operator act.
 type exception struct {
 	symptom        symptom
 	in             string
@@ -99,71 +95,45 @@ const (
 	quotaBySlots
 	fullCopy
 	slowReplica
-	largeRecords
-	largePartition
-	joinedWithOldData
-	withoutFingerprints
-	blockingDigest
+	keptFile
 )
 
 var exceptions = []exception{
-	unsaved:             {"", "", "eviction.md", "If the cache may restart empty, add `--appendonly no`"},
-	unreplicated:        {"", "", "sites.md", "Replication is asynchronous"},
-	flushed:             {"", "", "reference/sites.md", "like DEL of each key"},
-	resynchronized:      {"", "", "reference/replication.md", "Each full resync replaces the keys in the primary's slots"},
-	exitAtFirstStart:    {"", "backend disaster full-disk", "reference/durability.md", "A first start that cannot create its backend fails"},
-	exitOnLock:          {"", "backup", "troubleshooting.md", "another process uses it"},
-	fullCopy:            {"", "tight links", "reference/storage.md", "replicas and followers still apply all writes"},
-	quotaBySlots:        {"", "tenant nodes hot|few", "reference/tenants.md", "also if a hash tag puts all keys there"},
-	slowReplica:         {"", "replicated|followed outage|disaster", "reference/memory.md", "output for slow replicas"},
-	largeRecords:        {"", "aof 1MiB restart|outage", "reference/memory.md", "for each shard, its largest record"},
-	largePartition:      {"", "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site", "reference/memory.md", "a partition that is sent whole"},
-	joinedWithOldData:   {"", "old-volume", "reference/site-rejoin.md", "otherwise it stays whole"},
-	withoutFingerprints: {"", "old-volume kill|stop|upgrade list|set|zset|carts", "reference/site-rejoin.md", "a collection that it deleted or emptied comes back"},
-	blockingDigest:      {"", "sites backend", "reference/storage.md", "CRDT.DIGEST blocks each shard"},
+	unsaved:          {"", "", "eviction.md", "If the cache may restart empty, add `--appendonly no`"},
+	unreplicated:     {"", "", "sites.md", "Replication is asynchronous"},
+	flushed:          {"", "", "reference/sites.md", "like DEL of each key"},
+	resynchronized:   {"", "", "reference/replication.md", "Each full resync replaces the keys in the primary's slots"},
+	exitAtFirstStart: {"", "backend disaster full-disk", "reference/durability.md", "A first start that cannot create its backend fails"},
+	exitOnLock:       {"", "backup", "troubleshooting.md", "another process uses it"},
+	fullCopy:         {"", "tight links", "reference/storage.md", "replicas and followers still apply all writes"},
+	quotaBySlots:     {"", "tenant nodes hot|few", "reference/tenants.md", "also if a hash tag puts all keys there"},
+	slowReplica:      {"", "replicated|followed outage|disaster", "reference/memory.md", "output for slow replicas"},
+	keptFile:         {"", "lmdb", "storage.md", "file never shrinks"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
 	{deliveredTwice, "sites orders", "sites.md", "delivered at its origin site, and possibly at others"},
-	{keepsDisk, "lmdb", "storage.md", "file never shrinks"},
-}
-
-// A knownFault has yet to be mended. A run prints its findings, but does not fail for them.
-type knownFault struct {
-	symptom symptom // "" is any
-	// seen is a part of the finding's text.
-	in, seen, cause string
-}
-
-var knownFaults = []knownFault{
-	{delaysBystander, "indexed restart|restore|kill|stop|upgrade", "FT.SEARCH", "a start builds each index anew, and queries wait for that unless other nodes lead"},
-	{staysDown, "indexed backend restart", "the index is being built", "a start builds each index from disk, and refuses queries until then"},
-	{delaysBystander, exceptions[largePartition].in, "", "a site merges a large partition in one step"},
-	{memoryExceeded, "backend few set|zset|carts", "", "a large collection is in memory several times while it is read from disk"},
-	{costly, "backend sites list|stream|set|zset|carts", "", "a site reads a whole collection from disk"},
-}
-
-// knownCause returns "" for a finding that no known fault explains.
-func (s story) knownCause(f finding) string {
-	for _, fault := range knownFaults {
-		if cmp.Or(fault.symptom, f.symptom) == f.symptom && strings.Contains(f.seen, fault.seen) && s.has(fault.in) {
-			return fault.cause
-		}
-	}
-	return ""
 }
 
 // A finding is a symptom with what was seen.
 type finding struct {
 	symptom symptom
 	seen    string
+	// fault is nil unless a known fault explains the finding.
+	fault *knownFault
 }
 
-// report keeps the first finding of each symptom. Any goroutine may call it.
+// report is for a finding that has no size, and so no known fault.
 func (w *world) report(s symptom, format string, args ...any) {
+	w.reportAmount(s, math.MaxInt64, format, args...)
+}
+
+// reportAmount keeps the first finding of each symptom, and that of each known fault beside it. Any goroutine may call it.
+func (w *world) reportAmount(s symptom, amount int64, format string, args ...any) {
+	f := finding{symptom: s, seen: fmt.Sprintf("%.400s", fmt.Sprintf(format, args...))}
+	f.fault = w.faultOf(f, amount)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.excuses(s) && !hasSymptom(w.findings, s) {
-		f := finding{s, fmt.Sprintf("%.400s", fmt.Sprintf(format, args...))}
+	if !w.excuses(s) && !slices.ContainsFunc(w.findings, func(old finding) bool { return old.symptom == s && old.fault == f.fault }) {
 		w.findings = append(w.findings, f)
 		w.history.Println("FINDING", f.symptom, f.seen)
 	}
@@ -173,6 +143,7 @@ func (s story) excuses(found symptom) bool {
 	return slices.ContainsFunc(exceptions, func(e exception) bool { return e.symptom == found && s.has(e.in) })
 }
 
+// hasSymptom passes over the findings of known faults.
 func hasSymptom(findings []finding, s symptom) bool {
-	return slices.ContainsFunc(findings, func(f finding) bool { return f.symptom == s })
+	return slices.ContainsFunc(findings, func(f finding) bool { return f.symptom == s && f.fault == nil })
 }

@@ -25,6 +25,7 @@ var (
 	seed       = flag.Uint64("seed", 0, "the seed from which the stories are drawn; 0 is any")
 	oneStory   = flag.String("story", "", "a story to play instead")
 	mended     = flag.Bool("mended", false, "play the stories of mended faults first")
+	witnesses  = flag.Bool("witnesses", false, "play the witnesses of known faults first, and fail if one does not show its fault")
 	only       = flag.String("only", "", `conditions for the stories, such as "nodes lmdb|rocksdb !tight"`)
 	atOnce     = flag.Int("at-once", 2, "how many stories are played side by side")
 	shrinkTime = flag.Duration("shrink", 5*time.Minute, "for how long the first story that fails is shrunk")
@@ -46,19 +47,19 @@ type results struct {
 	mu             sync.Mutex
 	played, failed int
 	symptoms       map[symptom]int
-	known          map[string]int // by cause
+	known          map[*knownFault]int
 	first          story
 	firstSymptom   symptom
 }
 
-func (r *results) play(t *testing.T, s story) {
+func (r *results) play(t *testing.T, s story) []finding {
 	began := time.Now()
 	findings, dir := play(t, s)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.played++
 	verdict := "ok"
-	if at := slices.IndexFunc(findings, func(f finding) bool { return s.knownCause(f) == "" }); at >= 0 {
+	if at := slices.IndexFunc(findings, func(f finding) bool { return f.fault == nil }); at >= 0 {
 		verdict = "FAIL"
 		if r.failed++; r.failed == 1 {
 			r.first, r.firstSymptom = s, findings[at].symptom
@@ -69,19 +70,21 @@ func (r *results) play(t *testing.T, s story) {
 	}
 	for _, f := range findings {
 		fmt.Printf("     %s: %s\n", f.symptom, f.seen)
-		if cause := s.knownCause(f); cause != "" {
-			r.known[cause]++
+		if f.fault != nil {
+			fmt.Println("     which is known:", f.fault.cause)
+			r.known[f.fault]++
 		} else {
 			r.symptoms[f.symptom]++
 		}
 	}
+	return findings
 }
 
 func TestStories(t *testing.T) {
 	if *binary == "" {
 		t.Skip("runs in make stress")
 	}
-	r := &results{symptoms: map[symptom]int{}, known: map[string]int{}}
+	r := &results{symptoms: map[symptom]int{}, known: map[*knownFault]int{}}
 	if *oneStory == "" {
 		r.playDrawn(t)
 	} else if s, err := parseStory(*oneStory); err != nil {
@@ -91,7 +94,7 @@ func TestStories(t *testing.T) {
 	}
 	fmt.Printf("%d of %d stories failed\n", r.failed, r.played)
 	for _, fault := range knownFaults {
-		fmt.Printf("known fault, seen in %d: %s\n", r.known[fault.cause], fault.cause)
+		fmt.Printf("known fault, seen in %d: %s\n", r.known[fault], fault.cause)
 	}
 	for _, s := range slices.Sorted(maps.Keys(r.symptoms)) {
 		t.Errorf("%s in %d", s, r.symptoms[s])
@@ -112,16 +115,26 @@ func (r *results) playDrawn(t *testing.T) {
 	fmt.Println("drawing stories with -seed", first)
 	g, places := newGenerator(first), make(chan struct{}, max(*atOnce, 1))
 	var playing sync.WaitGroup
-	start := func(s story) {
+	start := func(play func()) {
 		playing.Go(func() {
-			r.play(t, s)
+			play()
 			<-places
 		})
 	}
 	deadline := time.Now().Add(*length)
+	for i := 0; *witnesses && i < len(knownFaults); i++ {
+		places <- struct{}{}
+		fault, s := knownFaults[i], mustParse(t, knownFaults[i].witness)
+		start(func() {
+			if !fault.isShownBy(func() []finding { return r.play(t, s) }) {
+				t.Errorf("the witness no longer shows that %s: delete the known fault, and add its witness to the mended stories", fault.cause)
+			}
+		})
+	}
 	for i := 0; *mended && i < len(mendedStories); i++ {
 		places <- struct{}{}
-		start(mustParse(t, mendedStories[i]))
+		s := mustParse(t, mendedStories[i])
+		start(func() { r.play(t, s) })
 	}
 	for {
 		if places <- struct{}{}; time.Now().After(deadline) {
@@ -132,7 +145,7 @@ func (r *results) playDrawn(t *testing.T) {
 			t.Errorf("no story has %q", *only)
 			break
 		}
-		start(s)
+		start(func() { r.play(t, s) })
 	}
 	playing.Wait()
 	fmt.Println(len(g.met), "pairs of entries have met")

@@ -78,6 +78,7 @@ func (w *world) run(t *testing.T) {
 		{"restore", "restore", w.checkRestore},
 		{"export", "export", w.checkExport},
 		{"costs", "", w.checkCosts},
+		{"idle", "", w.checkIdle},
 		{"refill", "refill", w.refill},
 		{"delete all", "", w.deleteAll},
 		{"stop", "", w.stopAll},

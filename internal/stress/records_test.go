@@ -16,12 +16,14 @@ type records struct {
 	add, remove, read func(id int) command
 	// prepare has the commands that precede add.
 	prepare []func(id int) command
+	// draw reads a random member of an item's hash, set or sorted set. It is nil for other types.
+	draw func(id int) command
 	// want is the reply to read. It may come as the only element of an array. That for a missing item is null, the integer 0 or an empty array.
 	want func(id int) string
 }
 
 func (r records) of(l *workload) application {
-	return application{step: r.step, probe: r.read, check: func(c *connection) error {
+	return application{step: r.step, probe: r.read, hasMembers: r.draw != nil, check: func(c *connection) error {
 		_, _, err := r.check(l, c)
 		return err
 	}}
@@ -31,6 +33,9 @@ func (r records) of(l *workload) application {
 func (r records) step(k *worker) error {
 	stored, _ := k.ownItems.LoadOrStore(k.server, new([]int))
 	own := stored.(*[]int)
+	if r.draw != nil {
+		k.do(r.draw(k.rand.Int())...) // the collection may be empty
+	}
 	if len(*own) == 0 || !k.wantsToRemove() {
 		added, err := k.add(k.batch(), r.add, r.prepare...)
 		*own = append(*own, added...)

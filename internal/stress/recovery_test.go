@@ -120,7 +120,11 @@ func (w *world) deleteAll() bool {
 		w.require(keepsTombstones, onEach(ours, (*server).hasNoTombstones)) &&
 		w.require(keepsMemory, onEach(ours, (*server).hasFreedMemory)) &&
 		w.require(keepsDisk, func() error {
-			err := w.disksWithin(0)()
+			keptBytes := int64(0)
+			if w.has(exceptions[keptFile].in) {
+				keptBytes = w.peakBytes() + w.memoryBytes() // which a refill may have added
+			}
+			err := w.disksWithin(keptBytes)()
 			for _, s := range ours {
 				if err != nil { // older snapshots stay until newer ones replace them
 					s.ask("BGSAVE")

@@ -37,7 +37,7 @@ func (w *world) explains(r reply) bool {
 		}
 	}
 	at := w.halfFullAt.Load()
-	return at != nil && time.Since(*at) < refusalPatience || w.has("tight") // where values cannot be demoted
+	return at != nil && time.Since(*at) < refusalPatience || w.has("backend tight") // where values cannot be demoted
 }
 
 // watchFullness notes when the server is so full that it may evict, and when so full that it may refuse.
@@ -45,6 +45,9 @@ func (s *server) watchFullness() {
 	w, c := s.world, s.connect(s.world.ctx)
 	defer c.close()
 	for sleep(w.ctx, 100*time.Millisecond) {
+		if w.isIdle.Load() {
+			continue
+		}
 		info := c.do("INFO", "memory").Text()
 		used, _ := numberIn(info, "used_memory") // 0 while the server is down
 		if used > w.capacityBytes()*8/10 && !w.wasFull.Swap(true) {

@@ -143,6 +143,39 @@ func TestExceptionsCiteTheManual(t *testing.T) {
 	}
 }
 
+func TestEachKnownFaultHasAWitnessAndACeiling(t *testing.T) {
+	for _, fault := range knownFaults {
+		w := &world{story: mustParse(t, fault.witness), history: log.New(io.Discard, "", 0), restedAt: 1}
+		for _, c := range w.of("apps") {
+			w.addWorkload(c)
+			l := w.workloads[len(w.workloads)-1]
+			l.noteAdded(l.newItems(1)[0], write{1, 1, 1})
+		}
+		// The finding of a known fault hides no later one of the same symptom.
+		w.reportAmount(fault.symptom, fault.ceiling(w), "%s", fault.seen)
+		w.reportAmount(fault.symptom, fault.ceiling(w)+1, "%s", fault.seen)
+		if len(w.findings) != 2 || w.findings[0].fault != fault || w.findings[1].fault != nil {
+			t.Errorf("%s: at and above the ceiling, its witness has %v", fault.cause, w.findings)
+		}
+	}
+}
+
+func TestWitnessMustShowItsOwnFault(t *testing.T) {
+	fault, other := new(knownFault), new(knownFault)
+	for firstShown, want := range map[int]bool{1: true, witnessPlaysMax: true, witnessPlaysMax + 1: false} {
+		plays := 0
+		isShown := fault.isShownBy(func() []finding {
+			if plays++; plays < firstShown {
+				return []finding{{fault: other}, {}}
+			}
+			return []finding{{fault: fault}}
+		})
+		if isShown != want || plays != min(firstShown, witnessPlaysMax) {
+			t.Errorf("a fault that play %d has: shown is %v after %d plays", firstShown, isShown, plays)
+		}
+	}
+}
+
 func TestRefusedItemIsNotAcknowledged(t *testing.T) {
 	for frame, isRefused := range map[string]bool{"*1\r\n:1\r\n": false, "*0\r\n": false, "*2\r\n:1\r\n-OOM no room\r\n": true} {
 		value, _, err := resp.ReadValue([]byte(frame))
@@ -213,6 +246,7 @@ func TestJudge(t *testing.T) {
 	f("", removed, true, nothing, returned)
 	f("", removed, true, loses(1, 10))
 	f("", added, true, func(w *world) { w.noteFlush(write{1, 5, 6}) }, returned)
+	f("setup=two-sites events=old-volume@0:1-1", removed, true, func(w *world) { w.restoredSite = 1 }, returned)
 	removed.isTakenTwice = true
 	f("", removed, false, nothing, deliveredTwice)
 	f("setup=two-sites", removed, false, nothing)

@@ -43,6 +43,8 @@ type server struct {
 	started     time.Time
 	// exitedOnFullDisk says that a process has exited as exitAtFirstStart allows.
 	exitedOnFullDisk bool
+	// incompleteKeys are those of which the server's import has left something out.
+	incompleteKeys []string
 	// told is closed once the server has taken the operator's last command.
 	told chan struct{}
 }
@@ -97,8 +99,11 @@ func (s *server) supervise() {
 		s.world.disturb()()
 		s.isJudged.Store(s.site != nil && s.program == *binary)
 		s.started, s.isStopping = time.Now(), false
-		s.process.Store(testkit.StartProcess(s.world.t, testkit.ProcessSpec{Under: s.enter, Program: s.program, Args: s.flags(),
-			Env: []string{}, LogFile: s.logPath(), CallerStops: true}))
+		p := testkit.StartProcess(s.world.t, testkit.ProcessSpec{Under: s.enter, Program: s.program, Args: s.flags(),
+			Env: []string{}, LogFile: s.logPath(), CallerStops: true})
+		if s.process.Store(p); s.isJudged.Load() {
+			s.world.watchers.Go(func() { s.watchStart(p) })
+		}
 	}
 }
 
@@ -122,7 +127,8 @@ func (s *server) kill() {
 		return
 	}
 	mayExit := s.hadFullDisk && w.has(exceptions[exitAtFirstStart].in)
-	if !p.Running() && !s.isStopping && !s.isRedis {
+	isOtherProgram := s.site != nil && !s.isJudged.Load() // Redis, or the last release
+	if !p.Running() && !s.isStopping && !isOtherProgram {
 		text := strings.TrimSpace(p.Log())
 		mayExit = mayExit && namesFullDisk.MatchString(text[max(0, len(text)-4096):])
 		if mayExit {
@@ -192,11 +198,6 @@ func (s *server) proc(name string) string {
 func (s *server) anonymousBytes() int64 {
 	n, _ := numberIn(s.proc("status"), "RssAnon")
 	return n * kib
-}
-
-func (s *server) readBytes() int64 {
-	n, _ := numberIn(s.proc("io"), "rchar")
-	return n
 }
 
 func (s *server) cpu() time.Duration {

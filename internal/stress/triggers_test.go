@@ -14,23 +14,21 @@ import (
 )
 
 // A trigger brings the server of the first event into a state, in which that event then begins. The others follow by the clock.
+// So does the first, if the state has not come when the patience ends.
 var triggers = []*entry{
-	{name: "any-time", weight: 3},
+	{name: "any-time", weight: 2},
 	{name: "at-limit", needs: "100%|400%", trigger: awaitFull, weight: 2, favours: "stop kill"},
 	{name: "while-loading", needs: "!neither", trigger: restartUntil("loading:1"), favours: "kill stop flush"},
 	{name: "while-building", needs: "indexed !neither", trigger: restartUntil("loading:0"), weight: 3},
-	{name: "in-snapshot", needs: "!nodes", trigger: holdSnapshot, weight: 2, favours: "flush"},
+	{name: "in-snapshot", needs: "!nodes", trigger: holdSnapshot, weight: 3, favours: "flush"},
 }
-
-// triggerPatience bounds the wait for a state. A story whose state does not come goes on by the clock.
-const triggerPatience = 20 * time.Second
 
 // awaitFull waits until the applications have their data, or are refused.
 func awaitFull(w *world, _ *server) {
 	before := int64(-1)
-	for deadline := time.Now().Add(triggerPatience); time.Now().Before(deadline); w.pass(time.Second) {
+	for deadline := time.Now().Add(*patience); time.Now().Before(deadline); w.pass(time.Second) {
 		stored := w.peakBytes()
-		if stored >= min(w.targetBytes(), 2*w.memoryBytes()) || w.wasFull.Load() && stored < before+w.memoryBytes()/64 {
+		if stored >= min(w.targetBytes(), 2*w.memoryBytes()) || w.wasFull.Load() && stored < before+w.memoryBytes()/512 {
 			return
 		}
 		before = stored
@@ -43,7 +41,7 @@ func restartUntil(line string) func(*world, *server) {
 		awaitFull(w, s)
 		defer w.disturb()()
 		s.stop()
-		for deadline := time.Now().Add(triggerPatience); time.Now().Before(deadline); time.Sleep(2 * time.Millisecond) {
+		for deadline := time.Now().Add(*patience); time.Now().Before(deadline); time.Sleep(2 * time.Millisecond) {
 			s.supervise()
 			if info := s.ask("INFO", "persistence").Text(); strings.Contains(info, line) || strings.Contains(info, "loading:0") {
 				return

@@ -63,9 +63,10 @@ func (w *world) mayHaveEvicted(hasTTL bool) bool {
 // watchMemory applies law 3 to the server's peak.
 func (s *server) watchMemory() {
 	var peak, logged int64
+	var peakAt time.Time
 	for sleep(s.world.ctx, 20*time.Millisecond) {
-		if s.isJudged.Load() {
-			peak = max(peak, s.anonymousBytes())
+		if now := s.anonymousBytes(); now > peak && s.isJudged.Load() {
+			peak, peakAt = now, time.Now().UTC()
 		}
 		if peak > max(s.world.anonymousBytesMax(), logged*5/4) {
 			logged = peak
@@ -78,11 +79,8 @@ func (s *server) watchMemory() {
 		}
 	}
 	if most := s.peakBytesMax(); peak > most {
-		symptom := memoryExceeded
-		if peak > 2*most {
-			symptom = memoryDoubled
-		}
-		s.world.report(symptom, "%v had %d MiB of anonymous memory, and may have %d", s, peak/mib, most/mib)
+		s.world.reportAmount(memoryExceeded, peak-most, "%v had %d MiB of anonymous memory at %s, and may have %d",
+			s, peak/mib, peakAt.Format("15:04:05.000"), most/mib)
 	}
 }
 
@@ -119,12 +117,12 @@ func (s *server) standBy() {
 		requests[0] = command{"GET", canary(round)}
 		for i, request := range requests {
 			process, hadCanaries := s.process.Load(), w.hasCanaries.Load()
-			if process == nil || !s.isJudged.Load() || s.ready() != nil {
+			if process == nil || !s.isJudged.Load() || w.isIdle.Load() || s.ready() != nil {
 				continue
 			}
-			asked, cpuBefore := time.Now(), s.cpu()
+			asked, before, digestsBefore := time.Now(), costOf(s), w.digests.Load()
 			r := s.ask(request...)
-			cpu := s.cpu() - cpuBefore
+			spent, metDigest := costOf(s).since(before), digestsBefore%2 == 1 || w.digests.Load() != digestsBefore
 			if i == 0 && r.Null && hadCanaries && process == s.process.Load() && w.needsCanaries(s) {
 				w.report(lacksData, "%v is ready without %s", s, request[1])
 			}
@@ -132,8 +130,10 @@ func (s *server) standBy() {
 				refusals[i] = 0
 				continue
 			}
-			if cpu > waitingCPUMax {
-				w.report(delaysBystander, "%v spent %v of CPU while %q waited", s, cpu, request)
+			if metDigest && (spent.cpu > waitingCPUMax || spent.readBytes > w.memoryBytes()) { // a digest of large values takes little CPU
+				w.reportAmount(delaysBystander, int64(spent.cpu), "%v took %v while %q waited %s", s, spent, request, duringDigest)
+			} else if spent.cpu > waitingCPUMax {
+				w.reportAmount(delaysBystander, int64(spent.cpu), "%v took %v while %q waited", s, spent, request)
 			}
 			if refusals[i]++; r.err == nil || r.lacksIndex() {
 				refusals[i] = 0

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,6 +24,10 @@ type application struct {
 	check func(*connection) error
 	// probe returns a request for one item, for law 6. It may be nil.
 	probe func(id int) command
+	// hasMembers says that the probe reads a few members of a hash, set or sorted set.
+	hasMembers bool
+	// unexported returns the keys that have state for which an export has no form. It may be nil.
+	unexported func(*connection) ([]string, error)
 	// query is what a bystander asks besides GET. It may be nil.
 	query command
 	// workers is how many connect to each server, 1 unless set. If they block, the end of the load interrupts them.
@@ -39,8 +44,8 @@ type workload struct {
 	// itemBytes is the size of a value, which an application may change while it is made.
 	itemBytes, collections int
 	prefix                 string
-	// takesNoRoom says that the items are changes of a few keys, and editsItems that any site may change an item.
-	hasTTLs, takesNoRoom, editsItems bool
+	// takesNoRoom says that the items are changes of a few keys.
+	hasTTLs, takesNoRoom bool
 	// reservedBytes is what the application takes at once, whatever its items.
 	reservedBytes int64
 	// answers counts the writes that were acknowledged, or refused by a full server.
@@ -96,21 +101,16 @@ func (l *workload) bytesOf(items int) int64 { return int64(items) * int64(l.item
 // mayBeEvicted reports whether law 1 lets the items go.
 func (l *workload) mayBeEvicted() bool { return l.world.mayHaveEvicted(l.hasTTLs) }
 
-// mayOutliveRemoval reports whether a restored site may have removed an outdated version of the item, or has forgotten which it had.
-func (l *workload) mayOutliveRemoval(it item) bool {
-	w := l.world
-	return it.added.sent < w.restedAt && it.removed.site == w.restoredSite &&
-		(l.editsItems && w.has(exceptions[joinedWithOldData].in) || w.has(exceptions[withoutFingerprints].in))
-}
-
 // judge applies laws 1 and 2 to some items. The workers have ended.
 func (l *workload) judge(at *server, ids []int, found map[int]bool) {
-	var missing, back, twice []int
+	var missing, back, stale, twice []int
 	for _, id := range ids {
 		switch fate := l.world.fateOf(l.items[id]); {
 		case fate == present && !found[id]:
 			missing = append(missing, id)
-		case fate == absent && found[id] && !l.mayOutliveRemoval(l.items[id]):
+		case fate == absent && found[id] && l.world.restoredSite != 0 && l.items[id].removed.site == l.world.restoredSite:
+			stale = append(stale, id)
+		case fate == absent && found[id]:
 			back = append(back, id)
 		case l.items[id].isTakenTwice && l.world.fateOf(item{removed: l.items[id].removed}) == absent:
 			twice = append(twice, id)
@@ -123,6 +123,10 @@ func (l *workload) judge(at *server, ids []int, found map[int]bool) {
 		if len(wrong) > 0 {
 			l.world.report(symptom, "%d of %d items of %s at %v, such as %d: %+v", len(wrong), len(ids), l.name, at, wrong[0], l.items[wrong[0]])
 		}
+	}
+	if len(stale) > 0 {
+		newest := l.items[slices.Max(stale)]
+		l.world.reportAmount(returned, int64(newest.added.sent), "%d items of %s %s, at %v, such as %+v", len(stale), l.name, removedAtRestoredSite, at, newest)
 	}
 }
 
@@ -208,6 +212,7 @@ func (k *worker) work() {
 
 // write sends a pipeline, and returns what the client knows of each command.
 func (k *worker) write(commands ...command) ([]reply, []write) {
+	k.world.commands.Add(int64(len(commands)))
 	sent := k.world.now()
 	replies := k.pipeline(commands...)
 	writes, answered := make([]write, len(replies)), k.world.now()

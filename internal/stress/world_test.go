@@ -55,6 +55,12 @@ type world struct {
 	wasFull atomic.Bool
 	// halfFullAt is when a server last had half of its memory taken by what it cannot demote.
 	halfFullAt atomic.Pointer[time.Time]
+	// digests counts each beginning and each end of a comparison of the sites, so it is odd during one.
+	digests atomic.Int64
+	// commands counts the writes that the applications have sent.
+	commands atomic.Int64
+	// isIdle says that not even the watchers send requests.
+	isIdle atomic.Bool
 	// hasCanaries says that the bystanders' keys must exist.
 	hasCanaries atomic.Bool
 	// disturbances counts the events under which a server need not answer. disturbedAt is when the last one has ended.
@@ -177,9 +183,6 @@ func (w *world) await(patience time.Duration, step func() error) error {
 
 // require reports a symptom unless a step succeeds in the end.
 func (w *world) require(s symptom, step func() error) bool {
-	if w.excuses(s) {
-		return true
-	}
 	err := w.await(*patience, step)
 	if err != nil {
 		w.report(s, "%v", err)

@@ -1,0 +1,115 @@
+//go:build linux
+
+package stress
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// A knownFault has yet to be mended. A run prints its findings, but does not fail for those under its ceiling.
+type knownFault struct {
+	cause   string
+	symptom symptom
+	// in has the conditions of the stories that may show the fault, and seen a part of the finding's text.
+	in, seen string
+	// ceiling is the greatest amount that the cause accounts for, in the unit in which the symptom is reported.
+	ceiling func(*world) int64
+	// witness is a story that shows the fault. A run with -witnesses fails once it no longer does.
+	witness string
+}
+
+const (
+	largePartitions = "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site"
+	// These are parts of the texts of findings.
+	duringDigest          = "during CRDT.DIGEST"
+	removedAtRestoredSite = "that the restored site has removed"
+)
+
+var indexBuild = &knownFault{
+	cause:   "a start builds each index anew, and queries wait for that",
+	symptom: delaysBystander, in: "indexed restart|kill|stop|upgrade|while-loading|while-building", seen: "FT.SEARCH",
+	ceiling: func(w *world) int64 { return w.cpuForData(300*time.Microsecond, 200*time.Nanosecond) },
+	witness: "seed=1 max_memory=320MiB apps=articles value=10KB fill=100% when=at-limit events=kill@0:0-0",
+}
+
+var knownFaults = []*knownFault{indexBuild, {
+	cause:   "a site takes a partition whole, at six times its size",
+	symptom: memoryExceeded, in: largePartitions,
+	ceiling: func(w *world) int64 { return 6 * w.peakBytes() },
+	witness: "seed=2 setup=two-sites apps=loader tags=hot fill=100% when=at-limit events=add-site@0:0-1",
+}, {
+	cause:   "a site merges a large partition in one step",
+	symptom: delaysBystander, in: largePartitions,
+	ceiling: func(w *world) int64 { return w.cpuForData(20*time.Microsecond, 20*time.Nanosecond) },
+	witness: "seed=3 setup=two-sites max_memory=320MiB apps=leaderboard value=10B collections=few tags=hot fill=100% when=at-limit events=add-site@0:0-1",
+}, {
+	cause:   "CRDT.DIGEST blocks each shard while it reads the disk",
+	symptom: delaysBystander, in: "sites backend", seen: duringDigest,
+	ceiling: func(w *world) int64 { return w.cpuForData(20*time.Microsecond, 20*time.Nanosecond) },
+	witness: "seed=4 setup=two-sites backend=rocksdb shards=1 apps=loader value=100KB fill=400% when=at-limit events=snapshot@0:0-1",
+}, {
+	cause:   "a site reads a whole collection from disk",
+	symptom: costly, in: "backend sites list|stream|set|zset|carts",
+	ceiling: (*world).largestCollectionBytes,
+	witness: "seed=5 setup=two-sites backend=rocksdb apps=carts value=10KB collections=few fill=40%",
+}, {
+	cause:   "what a restored site removes stays if another site has edited it",
+	symptom: returned, in: "old-volume products", seen: removedAtRestoredSite,
+	ceiling: (*world).oldVolumeTick,
+	witness: "seed=6 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9,old-volume@0:0-0",
+}, {
+	cause:   "a start holds the largest AOF record of each shard",
+	symptom: memoryExceeded, in: "aof 1MiB restart|outage",
+	ceiling: func(w *world) int64 { return int64(w.number("shards") * w.number("value")) },
+	witness: "seed=8 shards=64 apps=sessions value=1MiB fill=100% when=at-limit events=kill@0:0-1 then=restart",
+}, {
+	cause:   "a large collection is in memory several times while it is read from disk",
+	symptom: memoryExceeded, in: "backend few set|zset|carts",
+	ceiling: func(w *world) int64 { return w.anonymousBytesMax() },
+	witness: "seed=9 backend=rocksdb apps=carts value=100KB collections=few fill=400% then=export",
+}}
+
+// faultOf returns nil for a finding that no known fault explains.
+func (w *world) faultOf(f finding, amount int64) *knownFault {
+	for _, fault := range knownFaults {
+		if fault.symptom == f.symptom && strings.Contains(f.seen, fault.seen) && w.has(fault.in) && amount <= fault.ceiling(w) {
+			return fault
+		}
+	}
+	return nil
+}
+
+// witnessPlaysMax is how often a witness is played before its fault counts as mended, since no two plays have the same timing.
+const witnessPlaysMax = 3
+
+func (fault *knownFault) isShownBy(play func() []finding) bool {
+	for range witnessPlaysMax {
+		if slices.ContainsFunc(play(), func(f finding) bool { return f.fault == fault }) {
+			return true
+		}
+	}
+	return false
+}
+
+// cpuForData is the CPU, in nanoseconds, that a bystander may wait for beside one pass over the data.
+func (w *world) cpuForData(perItem, perByte time.Duration) int64 {
+	cpu := waitingCPUMax + time.Duration(w.peakBytes())*perByte
+	for _, l := range w.workloads {
+		_, _, peak := l.counts()
+		cpu += time.Duration(peak) * perItem
+	}
+	return int64(cpu)
+}
+
+func (w *world) largestCollectionBytes() (most int64) {
+	for _, l := range w.workloads {
+		_, _, peak := l.counts()
+		most = max(most, l.bytesOf(peak/l.collections+1))
+	}
+	return most
+}
+
+// oldVolumeTick is after the last write that an old volume has.
+func (w *world) oldVolumeTick() int64 { return int64(w.restedAt) }
