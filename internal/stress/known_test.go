@@ -22,8 +22,7 @@ type knownFault struct {
 
 const (
 	largePartitions = "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site"
-	// These are parts of the texts of findings.
-	duringDigest          = "during CRDT.DIGEST"
+	// removedAtRestoredSite is a part of the text of a finding.
 	removedAtRestoredSite = "that the restored site has removed"
 )
 
@@ -45,11 +44,6 @@ var knownFaults = []*knownFault{indexBuild, {
 	ceiling: func(w *world) int64 { return w.cpuForData(20*time.Microsecond, 20*time.Nanosecond) },
 	witness: "seed=3 setup=two-sites max_memory=320MiB apps=leaderboard value=10B collections=few tags=hot fill=100% when=at-limit events=add-site@0:0-1",
 }, {
-	cause:   "CRDT.DIGEST blocks each shard while it reads the disk",
-	symptom: delaysBystander, in: "sites backend", seen: duringDigest,
-	ceiling: func(w *world) int64 { return w.cpuForData(20*time.Microsecond, 20*time.Nanosecond) },
-	witness: "seed=4 setup=two-sites backend=rocksdb shards=1 apps=loader value=100KB fill=400% when=at-limit events=snapshot@0:0-1",
-}, {
 	cause:   "a site reads a whole collection from disk",
 	symptom: costly, in: "backend sites list|stream|set|zset|carts",
 	ceiling: (*world).largestCollectionBytes,
@@ -59,16 +53,6 @@ var knownFaults = []*knownFault{indexBuild, {
 	symptom: returned, in: "old-volume products", seen: removedAtRestoredSite,
 	ceiling: (*world).oldVolumeTick,
 	witness: "seed=6 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9,old-volume@0:0-0",
-}, {
-	cause:   "a start holds the largest AOF record of each shard",
-	symptom: memoryExceeded, in: "aof 1MiB restart|outage",
-	ceiling: func(w *world) int64 { return int64(w.number("shards") * w.number("value")) },
-	witness: "seed=8 shards=64 apps=sessions value=1MiB fill=100% when=at-limit events=kill@0:0-1 then=restart",
-}, {
-	cause:   "a large collection is in memory several times while it is read from disk",
-	symptom: memoryExceeded, in: "backend few set|zset|carts",
-	ceiling: func(w *world) int64 { return w.anonymousBytesMax() },
-	witness: "seed=9 backend=rocksdb apps=carts value=100KB collections=few fill=400% then=export",
 }}
 
 // faultOf returns nil for a finding that no known fault explains.

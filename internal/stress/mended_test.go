@@ -6,6 +6,15 @@ import "testing"
 
 // mendedStories show faults that must not return. The flag -mended plays them.
 var mendedStories = []string{
+	// CRDT.DIGEST blocked each shard while it read the disk.
+	"seed=4 setup=two-sites backend=rocksdb shards=1 apps=loader value=100KB fill=400% when=at-limit events=snapshot@0:0-1",
+	// A start held the longest AOF record of each shard.
+	"seed=8 shards=64 apps=sessions value=1MiB fill=100% when=at-limit events=kill@0:0-1 then=restart",
+	// A large collection was in memory several times while it was read from disk.
+	"seed=9 backend=rocksdb apps=carts value=100KB collections=few fill=400% then=export",
+	// A checkpoint copied a large filter twice.
+	"seed=786195 max_memory=192MiB backend=rocksdb shards=1 disk=tight apps=autocomplete,blocklist value=100KB collections=few fill=40% " +
+		"when=in-snapshot events=flush@0:0-6 then=restart",
 	// Each pop loaded a small list whole.
 	"seed=789637 setup=cluster backend=rocksdb shards=1 disk=advised limits=few-connections apps=queue,loader value=10KB fill=400% " +
 		"events=loss@0:0-4,firewall@0:0-3,follow@0:8-12,cut@0:8-11 then=restore,restart",

@@ -131,7 +131,7 @@ func (s *server) standBy() {
 				continue
 			}
 			if metDigest && (spent.cpu > waitingCPUMax || spent.readBytes > w.memoryBytes()) { // a digest of large values takes little CPU
-				w.reportAmount(delaysBystander, int64(spent.cpu), "%v took %v while %q waited %s", s, spent, request, duringDigest)
+				w.reportAmount(delaysBystander, int64(spent.cpu), "%v took %v while %q waited during CRDT.DIGEST", s, spent, request)
 			} else if spent.cpu > waitingCPUMax {
 				w.reportAmount(delaysBystander, int64(spent.cpu), "%v took %v while %q waited", s, spent, request)
 			}
