@@ -20,11 +20,8 @@ type knownFault struct {
 	witness string
 }
 
-const (
-	largePartitions = "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site"
-	// removedAtRestoredSite is a part of the text of a finding.
-	removedAtRestoredSite = "that the restored site has removed"
-)
+// removedAtRestoredSite is a part of the text of a finding.
+const removedAtRestoredSite = "that the restored site has removed"
 
 var indexBuild = &knownFault{
 	cause:   "a start builds each index anew, and queries wait for that",
@@ -35,24 +32,19 @@ var indexBuild = &knownFault{
 
 var knownFaults = []*knownFault{indexBuild, {
 	cause:   "a site takes a partition whole, at six times its size",
-	symptom: memoryExceeded, in: largePartitions,
+	symptom: memoryExceeded, in: "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site",
 	ceiling: func(w *world) int64 { return 6 * w.peakBytes() },
 	witness: "seed=2 setup=two-sites apps=loader tags=hot fill=100% when=at-limit events=add-site@0:0-1",
-}, {
-	cause:   "a site merges a large partition in one step",
-	symptom: delaysBystander, in: largePartitions,
-	ceiling: func(w *world) int64 { return w.cpuForData(20*time.Microsecond, 20*time.Nanosecond) },
-	witness: "seed=3 setup=two-sites max_memory=320MiB apps=leaderboard value=10B collections=few tags=hot fill=100% when=at-limit events=add-site@0:0-1",
-}, {
-	cause:   "a site reads a whole collection from disk",
-	symptom: costly, in: "backend sites list|stream|set|zset|carts",
-	ceiling: (*world).largestCollectionBytes,
-	witness: "seed=5 setup=two-sites backend=rocksdb apps=carts value=10KB collections=few fill=40%",
 }, {
 	cause:   "what a restored site removes stays if another site has edited it",
 	symptom: returned, in: "old-volume products", seen: removedAtRestoredSite,
 	ceiling: (*world).oldVolumeTick,
 	witness: "seed=6 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9,old-volume@0:0-0",
+}, {
+	cause:   "sites that were cut off take the sum of their writes",
+	symptom: memoryExceeded, in: "sites memory outage|disaster",
+	ceiling: func(w *world) int64 { return max(w.peakBytes()-w.memoryBytes(), 0) * 5 / 4 },
+	witness: "seed=7 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9",
 }}
 
 // faultOf returns nil for a finding that no known fault explains.
@@ -85,14 +77,6 @@ func (w *world) cpuForData(perItem, perByte time.Duration) int64 {
 		cpu += time.Duration(peak) * perItem
 	}
 	return int64(cpu)
-}
-
-func (w *world) largestCollectionBytes() (most int64) {
-	for _, l := range w.workloads {
-		_, _, peak := l.counts()
-		most = max(most, l.bytesOf(peak/l.collections+1))
-	}
-	return most
 }
 
 // oldVolumeTick is after the last write that an old volume has.
