@@ -126,6 +126,8 @@ func (x *indexer) extend(old *part, index *index) *part {
 	p.builtFields, p.writtenTicket, p.pacing = old.builtFields, old.writtenTicket, old.pacing
 	if !old.isBuilding() {
 		p.builtFields = len(old.Fields)
+	} else if old.isOfStart() { // the new walk has to finish the old one's work
+		p.reserve.finalBytes = unknownBytes
 	}
 	isNew := func(name string) bool { return index.Field(name) >= len(old.index.Fields) }
 	if old.hasSkippedKeys || index.filter != nil && slices.ContainsFunc(index.filter.Properties, isNew) {

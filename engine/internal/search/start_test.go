@@ -49,7 +49,7 @@ func asNode(t *testing.T) string {
 func TestWritesAfterAStartLeaveTheIndexItsMemory(t *testing.T) {
 	testkit.Slow(t)
 	for name, mode := range map[string]string{
-		"defaults": "", "volatile": "--eviction-policy=volatile-lru", "64 shards": "--worker-threads=64",
+		"defaults": "", "altered": "", "volatile": "--eviction-policy=volatile-lru", "64 shards": "--worker-threads=64",
 		"cluster": asNode(t), "one group": asNode(t) + " --cluster-allow-cross-slot",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,6 +59,9 @@ func TestWritesAfterAStartLeaveTheIndexItsMemory(t *testing.T) {
 			articles := fillUntilRefused(t, c, "article:", func() { count(t, c, "ix", "*") })
 			s.Stop()
 			_, c = startAndLoad(t, flags...)
+			if name == "altered" { // as a rule during the build; a full server refuses it afterwards
+				testkit.Ask(t, c, "FT.ALTER", "ix", "SCHEMA", "ADD", "absent", "TAG")
+			}
 			fillUntilRefused(t, c, "draft:", func() {})
 			if found := count(t, c, "ix", "*"); found != articles {
 				t.Errorf("%d of %d articles were found", found, articles)
