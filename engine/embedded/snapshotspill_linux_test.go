@@ -1,6 +1,7 @@
 package embedded_test
 
 import (
+	"context"
 	"errors"
 	"io"
 	"runtime"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"hyperkv/engine/snapshot"
 	"hyperkv/internal/spool"
@@ -85,7 +87,57 @@ func TestFullServerSpillsLargeValues(t *testing.T) {
 	}
 	f(t.TempDir(), snapshot.Options{Native: true}, true, largeKeys)
 	f(t.TempDir(), snapshot.Options{Native: true, Compress: true}, false, largeKeys)
-	f(t.TempDir()+"/missing", snapshot.Options{Native: true}, false, 0)
+	f(t.TempDir()+"/missing", snapshot.Options{Native: true}, true, largeKeys)
+	f(t.TempDir()+"/missing", snapshot.Options{Native: true, Compress: true}, false, largeKeys)
+}
+
+// Commands change the large values and fill blocks while those values are on their way to the sink.
+func TestLargeValuesGoToTheSinkAtOnceWithoutASpool(t *testing.T) {
+	const shards, elements, elementBytes, smallKeys = 3, 160, 50_000, 600
+	l := newLab(t, shards, epoch)
+	defer l.Close()
+	c := l.client(t)
+	defer c.Close()
+	for i := range elements {
+		element := strconv.Itoa(i) + strings.Repeat("e", elementBytes)
+		must(t, c, "APPEND", "{a}string", element)
+		must(t, c, "RPUSH", "{a}list", element)
+		must(t, c, "SADD", "{b}set", element)
+	}
+	for i := range smallKeys {
+		must(t, c, "SET", strconv.Itoa(i), strings.Repeat("s", 2<<10))
+	}
+	want := l.dataset(t)
+	for i := range elements {
+		must(t, c, "HSETEX", "expired", "PX", "1", "FIELDS", "1", strconv.Itoa(i), strings.Repeat("e", elementBytes))
+	}
+	l.fill(t, t.TempDir()+"/missing")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	cancelled := &streamedBlocks{midway: cancel}
+	if _, err := snapshot.Take(ctx, l.Engine, snapshot.Options{}, partedBlocks{cancelled}); err == nil || !cancelled.busy.TryLock() {
+		t.Fatalf("a cancelled snapshot ends with %v, or leaves its block open", err)
+	}
+
+	before, parts, grownBytes := liveHeapBytes(), 0, int64(0)
+	taken := &streamedBlocks{}
+	taken.midway = func() {
+		if taken.open.Len() == 0 && len(taken.missing) == 1 {
+			grownBytes = liveHeapBytes() - before
+		}
+		for range 5 {
+			parts++
+			_, _ = c.Do("DEL", strconv.Itoa(parts)) // the snapshot is what is checked
+		}
+		_, _ = c.Do("RPOP", "{a}list")
+	}
+	l.clock.Advance(time.Second)
+	if keys, err := snapshot.Take(t.Context(), l.Engine, snapshot.Options{Slice: -1}, partedBlocks{taken}); err != nil || keys != smallKeys+3 || len(taken.missing) != 3 {
+		t.Fatalf("%d keys, of which %d came in parts: %v", keys, len(taken.missing), err)
+	}
+	if taken.requireDataset(t, shards, want); grownBytes > elements*elementBytes/2 {
+		t.Errorf("%d bytes have waited for the sink's first part", grownBytes)
+	}
 }
 
 func liveHeapBytes() int64 {
@@ -208,4 +260,49 @@ func TestOldValuesOfOneCommandAreSpilledAtOnce(t *testing.T) {
 			t.Errorf("DEL has allocated %d bytes", allocated)
 		}
 	})
+}
+
+// The lists are too small to be large while there is room for their copies.
+func TestPopsCopyNoListsWithoutASpool(t *testing.T) {
+	const keys, elements, elementBytes = 100, 300, 1000
+	push := func(key string) []string {
+		return append([]string{"RPUSH", key}, slices.Repeat([]string{strings.Repeat("e", elementBytes)}, elements)...)
+	}
+	changeDuringSnapshot(t, t.TempDir()+"/missing", keys, push, func(l *lab) {
+		c, before := l.client(t), liveHeapBytes()
+		for i := range keys {
+			must(t, c, "LPOP", strconv.Itoa(i))
+		}
+		if grown := liveHeapBytes() - before; grown > keys*elements*elementBytes/4 {
+			t.Errorf("the snapshot holds %d bytes", grown)
+		}
+	})
+}
+
+func TestSnapshotWithoutASpoolFailsBeforeOldValuesOutgrowTheLimit(t *testing.T) {
+	const keys, valueBytes = 3000, 10_000
+	l := newLab(t, 1, epoch)
+	defer l.Close()
+	c := l.client(t)
+	set := func(count int, letter string) {
+		for i := range count {
+			must(t, c, "SETRANGE", strconv.Itoa(i), strconv.Itoa(valueBytes), letter)
+		}
+	}
+	set(keys, "a")
+	f := func(changed int, wantErr error) {
+		t.Helper()
+		err := l.changeDuringSnapshot(t, t.TempDir()+"/missing", func(l *lab) {
+			must(t, c, "CONFIG", "SET", "maxmemory", strconv.FormatInt(l.Shards.Used()+1<<20, 10))
+			before := liveHeapBytes()
+			if set(changed, "b"); liveHeapBytes()-before > keys*valueBytes/3 {
+				t.Errorf("the snapshot holds %d bytes", liveHeapBytes()-before)
+			}
+		})
+		if !errors.Is(err, wantErr) {
+			t.Errorf("after %d changes the snapshot has ended with: %v", changed, err)
+		}
+	}
+	f(keys/10, nil)
+	f(keys, snapshot.ErrTooFar)
 }

@@ -19,6 +19,8 @@ const (
 	largeDefault = 1024
 	// largeBytes makes a collection of fewer elements a large one.
 	largeBytes = 1 << 20
+	// crampedBytes of leaves do that while there is no room for a copy.
+	crampedBytes = 16 << 10
 	// looks is how often the clock is looked at, at least, while as many elements of a packed
 	// collection are written as make a large one.
 	looks = 16
@@ -51,10 +53,13 @@ type large struct {
 	until int64 // of the monotonic clock
 	steps int
 	any   bool // something was written
+	// headBytes is what w had before the value. It is set before the first part.
+	headBytes int
 
 	// Of run: all parts so far are in out, or in pieces if the value is spilled.
 	out                 []byte
 	pieces              []piece
+	piecesBytes         int
 	isPlaced, isSpilled bool
 }
 
@@ -69,7 +74,9 @@ type part struct {
 
 // Large implements shard.Taker.
 func (t *taker) Large(v *shard.Collection) bool {
-	return v.Type().Layout().Len(v, t.limits, timeless) >= t.o.Large || v.Entry().ValueBytes() >= largeBytes
+	bytes := v.Entry().ValueBytes()
+	return v.Type().Layout().Len(v, t.limits, timeless) >= t.o.Large || bytes >= largeBytes ||
+		bytes-len(v.Root()) >= crampedBytes && t.lacksRoomFor(bytes)
 }
 
 // Begin implements shard.Taker.
@@ -149,6 +156,7 @@ func (t *taker) cut(l *large) {
 func (t *taker) write(l *large) {
 	l.w = t.writer()
 	t.head(l, l.w)
+	l.headBytes = int(l.w.Len())
 	var step func()
 	if l.past.IsPacked() {
 		step = func() {

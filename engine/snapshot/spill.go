@@ -3,7 +3,6 @@ package snapshot
 import (
 	"cmp"
 	"context"
-	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -21,7 +20,8 @@ import (
 //  3. Changes can outrun that goroutine: one pipeline of pops may copy a hundred lists. Their shard then writes to the spool itself.
 //  4. The keys of a flushed database go there when new data needs their memory: see Spill.
 //
-// What the spool refuses stays in memory, as without a limit. Safe for concurrent use.
+// Without a spool, or with a full one, a large value goes to a PartSink as its parts come, a change copies only the leaves that it
+// touches, and the snapshot fails before old values take more than all free memory. Safe for concurrent use.
 type spill struct {
 	engine *engine.Engine
 	shards int64
@@ -36,30 +36,30 @@ type spill struct {
 	file     *spool.File // nil if none can be made
 }
 
-// spilledValueBytesMin is the size from which a value may be spilled.
-const spilledValueBytesMin = 2 * partBytes
-
 // exceeds reports whether so many bytes are to be spilled. Large values and old values each get half of the room.
 func (s *spill) exceeds(bytes int64) bool {
 	limit := s.engine.MaxMemory()
 	share := accounts.SnapshotQueues.Of(limit)
-	if limit == 0 || 2*bytes <= share || s.engine.SpoolDir.Load() == nil {
+	if limit == 0 || 2*bytes <= share {
 		return false
 	}
 	used := max(s.engine.Shards.Used(), s.engine.Shards.Bytes()) // on a node, Used may leave out the shards that it follows
 	return 2*bytes > share+(limit-used-s.engine.Shards.FlushedBytes())/2
 }
 
-// hasFile makes the spool at the first call. The spool leaves the disk room for the snapshot itself, and most of the rest for the log.
+// overruns reports whether so many bytes of old values may not stay in memory. A server that evicts makes room for them, which
+// Bytes shows and Used does not.
+func (s *spill) overruns(bytes int64) bool {
+	limit, shards := s.engine.MaxMemory(), s.engine.Shards
+	return bytes > max(limit-shards.Bytes()-shards.FlushedBytes(), 0)+accounts.SnapshotQueues.Of(limit)
+}
+
+// hasFile makes the spool at the first call. It may take half of the free disk, since its bytes are a part of the snapshot, and
+// give their space back when the sink gets them.
 func (s *spill) hasFile() bool {
 	s.creating.Do(func() {
-		dir := *s.engine.SpoolDir.Load()
-		room := diskspace.Free(dir)
-		for _, shard := range s.engine.Shards.Shards {
-			room -= shard.DataBytes()
-		}
-		if room > 0 {
-			s.file, _ = spool.Create(dir, room/4) // memory has to do
+		if dir := s.engine.SpoolDir.Load(); dir != nil {
+			s.file, _ = spool.Create(*dir, diskspace.Free(*dir)/2) // memory has to do
 		}
 	})
 	return s.file != nil
@@ -78,12 +78,14 @@ type piece struct {
 	keys    int
 }
 
-// put copies bytes. It needs the file.
+// put returns a piece that refers to p only if the spool refuses.
 func (s *spill) put(p []byte, keys int) piece {
-	if extent, err := s.file.Put(p); err == nil {
-		return piece{extent: extent, keys: keys}
+	if s.hasFile() {
+		if extent, err := s.file.Put(p); err == nil {
+			return piece{extent: extent, keys: keys}
+		}
 	}
-	return piece{refused: slices.Clone(p), keys: keys}
+	return piece{refused: p, keys: keys}
 }
 
 // replay gives pieces to store, which may keep their bytes.
@@ -100,96 +102,46 @@ func (s *spill) replay(ctx context.Context, pieces []piece, store func(Block) er
 	return err
 }
 
-// place decides, at a large value's first part, whether the value is gathered or spilled.
-func (o *outlet) place(l *large) {
-	_, streams := o.sink.(StreamingSink)
-	_, takesParts := o.sink.(PartSink)
-	s, bytes := o.spill, int64(l.size)
-	l.isPlaced = true
-	if l.isSpilled = s.exceeds(s.gatheredBytes.Add(bytes)) && bytes >= spilledValueBytesMin && (streams || takesParts) && s.hasFile(); l.isSpilled {
-		s.gatheredBytes.Add(-bytes)
-	}
-}
-
-// keep keeps a part until its value is complete, and then gives the value to the sink. A spilled string is not compressed.
-func (o *outlet) keep(ctx context.Context, t *taker, p part) error {
-	l, s := p.of, o.spill
-	if !l.isPlaced {
-		if o.place(l); l.isSpilled && l.text != nil {
-			l.pieces = append(l.pieces, s.put(t.textHead(l), 0))
-		}
-	}
-	if !l.isSpilled {
-		if t.gather(p); !p.last {
-			return nil
-		}
-		defer s.gatheredBytes.Add(-int64(l.size))
-		block := Block{Bytes: t.bytes(l), Keys: 1}
-		if l.out = nil; !l.any { // all members have expired
-			return nil
-		}
-		return o.write(block)
-	}
-	if len(p.bytes) > 0 {
-		l.pieces = append(l.pieces, s.put(p.bytes, 0))
-	}
-	switch {
-	case !p.last:
-		return nil
-	case !l.any: // all members have expired
-		return s.replay(ctx, l.pieces, func(Block) error { return nil })
-	}
-	return o.writePieces(ctx, l.pieces)
-}
-
-// writePieces writes the block of one key.
-func (o *outlet) writePieces(ctx context.Context, pieces []piece) error {
-	var block io.WriteCloser
-	if sink, streams := o.sink.(StreamingSink); streams {
-		bytes := 0
-		for _, p := range pieces {
-			bytes += p.extent.Bytes + len(p.refused)
-		}
-		block = sink.Open(o.shard, bytes)
-	} else {
-		o.spill.sinking.Lock()
-		defer o.spill.sinking.Unlock()
-		block = o.sink.(PartSink).OpenParts(o.shard)
-	}
-	err := o.spill.replay(ctx, pieces, func(b Block) error {
-		_, err := block.Write(b.Bytes)
-		return err
-	})
-	return cmp.Or(err, block.Close())
-}
-
 // queuesTooMuch reports whether the blocks that wait for run exceed half of the shard's part of the room.
 func (t *taker) queuesTooMuch() bool {
-	return t.spill != nil && t.spill.exceeds(2*int64(t.behind)*t.spill.shards)
+	return t.spill != nil && t.spill.exceeds(2*int64(t.behind)*t.spill.shards) && t.canSpill()
 }
 
-// overflow spills a block that a change has made if the room is taken, and reports whether it has. Otherwise the block takes room.
+func (t *taker) canSpill() bool { return !t.spoolRefuses && t.spill.hasFile() }
+
+// lacksRoomFor reports whether neither memory nor the spool has room for a change to copy so many bytes.
+func (t *taker) lacksRoomFor(bytes int) bool {
+	return t.spill != nil && !t.isScanning && t.spill.exceeds(t.spill.queuedBytes.Load()+int64(bytes)) && !t.canSpill()
+}
+
+// overflow takes care of a block that a change has made if the room is taken, and reports whether it has. Otherwise the block takes room.
 func (t *taker) overflow(b *Block) bool {
-	s, bytes := t.spill, int64(cap(b.Bytes))
-	if t.isShedding || s.exceeds(s.queuedBytes.Load()+bytes) && s.hasFile() {
+	s := t.spill
+	if queued := s.queuedBytes.Load() + int64(cap(b.Bytes)); t.isShedding || s.exceeds(queued) {
 		if extent, isSpilled := t.put(b.Bytes); isSpilled {
 			t.overflowed = append(t.overflowed, piece{extent: extent, keys: b.Keys})
 			return true
 		}
+		if !t.isShedding && s.overruns(queued) { // the shard sees to a flushed database
+			t.Overrun()
+			return true
+		}
+		t.keepSpare(b.Bytes, t.roomMax)
+		b.Bytes = slices.Clone(b.Bytes) // no larger than what a deletion has freed
 	}
-	b.queuedBytes = bytes
-	s.queuedBytes.Add(bytes)
+	b.queuedBytes = int64(cap(b.Bytes))
+	s.queuedBytes.Add(b.queuedBytes)
 	return false
 }
 
-// put moves bytes to the spool, under the turn. It needs the file.
+// put moves bytes to the spool, under the turn.
 func (t *taker) put(p []byte) (_ spool.Extent, isSpilled bool) {
-	extent, err := t.spill.file.Put(p)
-	if t.spoolRefuses = err != nil; err == nil {
+	put := t.spill.put(p, 0)
+	if t.spoolRefuses = put.refused != nil; !t.spoolRefuses {
 		t.shedBytes += int64(len(p))
 		t.keepSpare(p, t.roomMax)
 	}
-	return extent, err == nil
+	return put.extent, !t.spoolRefuses
 }
 
 // stubMemoryBytes is about the memory of a stub that waits for run.
@@ -198,7 +150,7 @@ const stubMemoryBytes = 256
 // Spill implements shard.Taker. Stubs stay in memory, as far as there is room for them.
 func (t *taker) Spill(slice func()) (bytes int64, can bool) {
 	s := t.spill
-	if t.spoolRefuses || s.engine.SpoolDir.Load() == nil || !s.hasFile() || s.exceeds(int64(len(t.stubs))*stubMemoryBytes*s.shards) {
+	if !t.canSpill() || s.exceeds(int64(len(t.stubs))*stubMemoryBytes*s.shards) {
 		return 0, false
 	}
 	t.isShedding, t.shedBytes = true, 0
@@ -221,7 +173,7 @@ func (t *taker) spillQueue() {
 				blocks, t.ready, t.behind = t.ready, nil, 0
 			}
 		})
-		works = len(blocks) > 0 && t.spill.hasFile()
+		works = len(blocks) > 0
 		for i, b := range blocks {
 			p := piece{refused: b.Bytes, keys: b.Keys}
 			if works {

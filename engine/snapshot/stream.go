@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 
 	"hyperkv/internal/longcopy"
 )
@@ -16,8 +17,8 @@ type StreamingSink interface {
 	Open(shard, bytes int) io.WriteCloser
 }
 
-// An UnsizedSink takes the block of any long value in parts, if the snapshot is Native. Whatever else the shard gives
-// meanwhile has to wait in memory, and may end the snapshot with ErrTooFar. So it is for a dataset that nobody changes.
+// An UnsizedSink takes the block of any long value in parts, if the snapshot is Native. Whatever else the shard takes
+// meanwhile has to wait. So it is for a dataset that nobody changes.
 type UnsizedSink interface {
 	Sink
 	// OpenUnsized is StreamingSink.Open for a block that ends when it is closed.
@@ -36,23 +37,13 @@ type outlet struct {
 	spill *spill
 
 	open io.WriteCloser // the block that is being streamed, nil if there is none
-	// deferred are the blocks that wait until the open block is complete.
-	deferred      []Block
-	deferredBytes int
 }
 
+// write is not called while a block is open.
 func (o *outlet) write(b Block) error {
-	if o.open == nil {
-		o.spill.sinking.RLock()
-		defer o.spill.sinking.RUnlock()
-		return o.sink.Write(o.shard, b)
-	}
-	if o.deferredBytes += len(b.Bytes); o.deferredBytes > behindBytesMax && len(o.deferred) > 0 {
-		return ErrTooFar
-	}
-	b.Bytes = longcopy.Clone(b.Bytes) // its memory is used again
-	o.deferred = append(o.deferred, b)
-	return nil
+	o.spill.sinking.RLock()
+	defer o.spill.sinking.RUnlock()
+	return o.sink.Write(o.shard, b)
 }
 
 // writePart passes on the next part of a large value. After the last part, the sink has the value.
@@ -65,7 +56,7 @@ func (o *outlet) writePart(ctx context.Context, t *taker, p part) (err error) {
 	if p.last && p.of.any {
 		t.total++
 	}
-	if o.streams(t, p.of) {
+	if o.open != nil || o.streams(t, p.of) {
 		return o.stream(t, p)
 	}
 	return o.keep(ctx, t, p)
@@ -98,6 +89,8 @@ func (o *outlet) stream(t *taker, p part) error {
 			o.open = o.sink.(StreamingSink).Open(o.shard, len(head)+p.of.size)
 		}
 		p.bytes = append(head, p.bytes...)
+	} else if !t.o.Reuse {
+		p.bytes = slices.Clone(p.bytes)
 	}
 	if len(p.bytes) > 0 {
 		if _, err := o.open.Write(p.bytes); err != nil {
@@ -107,12 +100,13 @@ func (o *outlet) stream(t *taker, p part) error {
 	if !p.last {
 		return nil
 	}
-	err, deferred := o.open.Close(), o.deferred
-	o.open, o.deferred, o.deferredBytes = nil, nil, 0
-	for i := 0; i < len(deferred) && err == nil; i++ {
-		err = o.write(deferred[i])
-	}
-	return err
+	return o.closeBlock()
+}
+
+func (o *outlet) closeBlock() error {
+	block := o.open
+	o.open = nil
+	return block.Close()
 }
 
 // abandon closes a block that is still open, which is an error.
@@ -120,6 +114,6 @@ func (o *outlet) abandon() error {
 	if o.open == nil {
 		return nil
 	}
-	_ = o.open.Close() // the snapshot fails anyway
+	_ = o.closeBlock() // the snapshot fails anyway
 	return errStreamCut
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -391,11 +392,17 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 	var stubs []stub
 	var blocks []Block
 	var parts []part
+	writeParts := func(parts []part) {
+		for i := 0; i < len(parts) && err == nil; i++ {
+			err = out.writePart(ctx, t, parts[i])
+		}
+	}
 	for more := true; more; {
-		start, turn, isPaced := int64(0), false, out.open == nil // otherwise a shard that waits for the sink may have the pace's turn
-		if isPaced {
+		start, turn, isOpen := int64(0), false, out.open != nil
+		if !isOpen { // otherwise a shard that waits for the sink may have the pace's turn
 			start, turn = p.begin()
 		}
+		closing := 0 // so many parts end the open block
 		t.shard.Do(func() {
 			t.recycle(blocks, parts)
 			if err != nil || ctx.Err() != nil {
@@ -407,35 +414,42 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 			}
 			t.isScanning = false
 			t.endPart()
-			blocks, t.ready, t.behind = t.ready, blocks[:0], 0
-			parts, t.parts = t.parts, parts[:0]
-			stubs, t.stubs, t.stubBytes = t.stubs, stubs[:0], 0
+			blocks, parts, t.parts = blocks[:0], t.parts, parts[:0]
+			if isOpen {
+				closing = slices.IndexFunc(parts, func(p part) bool { return p.last }) + 1
+			}
+			if !isOpen || closing > 0 { // otherwise blocks wait where they can spill
+				blocks, t.ready, t.behind = t.ready, blocks, 0
+				stubs, t.stubs, t.stubBytes = append(stubs, t.stubs...), t.stubs[:0], 0
+			}
 			if t.failed != nil {
 				err = t.failed
 			}
 		})
-		for i := 0; i < len(parts) && err == nil; i++ {
-			err = out.writePart(ctx, t, parts[i])
-		}
+		writeParts(parts[:closing])
 		for i := 0; i < len(blocks) && err == nil; i++ {
 			err = store(blocks[i])
 			if cap(blocks[i].Bytes) > t.roomMax { // it must not wait with the shard for the pace's turn
 				blocks[i] = Block{}
 			}
 		}
-		if isPaced {
-			p.end(start, turn)
-		} else {
-			runtime.Gosched()
+		writeParts(parts[closing:])
+		if err = cmp.Or(err, ctx.Err()); err != nil || !more {
+			err = cmp.Or(err, out.abandon())
 		}
-		if err == nil && ctx.Err() == nil {
-			err = fromDisk.write(stubs, store)
+		if isOpen {
+			runtime.Gosched()
+		} else {
+			p.end(start, turn)
+		}
+		if err == nil && out.open == nil {
+			err, stubs = fromDisk.write(stubs, store), stubs[:0]
 		}
 		if more && t.o.Pause != nil {
 			t.o.Pause()
 		}
 	}
-	err = cmp.Or(err, ctx.Err(), out.abandon())
+	err = cmp.Or(err, ctx.Err())
 	if t.spiller.Wait(); err == nil {
 		err = t.spill.replay(ctx, append(t.spilled, t.overflowed...), store)
 	}
