@@ -6,30 +6,39 @@ import (
 )
 
 func TestSiteWithAFullDiskTakesOnlyRemovals(t *testing.T) {
-	f := func(command string, isRefused bool) {
+	data := func(s *site) string { return s.show("{k}s") + " " + s.show("{k}h") + " " + s.show("{k}l") }
+	f := func(commands string, isRefused bool) {
 		t.Helper()
 		w := newWorld(t, 13, 2, "{k}s", "{k}h", "{k}l")
-		w.tells("1 SET {k}s a; 1 HSET {k}h f 1 g 2; 1 RPUSH {k}l a b; settle")
-		defer w.close()
-		w.cut(w.sites[0], w.sites[1])
-		w.tells("1 " + command)
-		l := w.connect(w.sites[0], w.sites[1])[0]
+		w.tells("1 SET {k}s a-value-of-some-length; 1 HSET {k}h f 1 g 2; 1 RPUSH {k}l a b; settle")
+		from, full := w.sites[0], w.sites[1]
+		w.cut(from, full)
+		w.tells(commands)
+		l, before := w.connect(from, full)[0], data(full)
 		l.inlet.book.engine.SetVolumeFull()
-		for step := stepReport; len(l.changes) == 0; step = stepHear | stepGather {
-			_, _ = l.carry(step) // nothing is taken
+		for !w.carry(from, full, allSteps) {
 		}
-		if err := l.inlet.Check(l.changes[0]); (err != nil) != isRefused || isRefused && !strings.Contains(err.Error(), "no space left") {
-			t.Errorf("%s: %v", command, err)
+		if isRefused && data(full) != before || !isRefused && data(full) != data(from) {
+			t.Errorf("after %s, the full site has %s", commands, data(full))
+		}
+		if err := l.inlet.Refusal(); err != nil {
+			t.Errorf("after %s, the link ends before there is room: %v", commands, err)
 		}
 		l.inlet.book.engine.SetStorageFull(true) // storage_max_disk alone refuses no site
-		if err := l.inlet.Check(l.changes[0]); err != nil {
-			t.Errorf("%s with room on the disk: %v", command, err)
+		if err := l.inlet.Refusal(); (err != nil) != isRefused || isRefused && !strings.Contains(err.Error(), "no space left") {
+			t.Errorf("after %s, with room on the disk: %v", commands, err)
 		}
+		w.cut(from, full)
+		if w.exchange(from, full); data(full) != data(from) {
+			t.Errorf("after %s, the next link leaves %s", commands, data(full))
+		}
+		l.inlet.book.engine.SetStorageFull(false)
+		w.finish()
 	}
-	for _, command := range []string{"SET {k}s b", "HSET {k}h h 3", "RPUSH {k}l c"} {
-		f(command, true)
+	for _, commands := range []string{"1 SET {k}s another-long-value", "1 HSET {k}h h 3", "1 RPUSH {k}l c", "1 HDEL {k}h f; 1 RPUSH {k}l c"} {
+		f(commands, true)
 	}
-	for _, command := range []string{"DEL {k}s {k}h {k}l", "HDEL {k}h f", "LPOP {k}l", "EXPIRE {k}h 1000"} {
-		f(command, false)
+	for _, commands := range []string{"1 DEL {k}s {k}h {k}l", "1 HDEL {k}h f", "1 LPOP {k}l", "1 EXPIRE {k}h 1000", "1 DEL {k}s; 1 HSET {k}h h 3"} {
+		f(commands, false)
 	}
 }

@@ -6,6 +6,16 @@ import "testing"
 
 // mendedStories show faults that must not return. The flag -mended plays them.
 var mendedStories = []string{
+	// A snapshot that could not spill held large values whole, and any number of old ones.
+	"seed=135980 max_memory=320MiB policy=volatile-random shards=8 disk=tight apps=frequencies,blocklist value=1MiB tags=hot fill=100% " +
+		"when=in-snapshot events=backup@3:2-4 then=restart",
+	"seed=701929 persistence=neither disk=advised limits=tenant apps=queue value=10KB collections=few fill=400% " +
+		"when=in-snapshot events=flush@2:7-12",
+	"seed=318014 max_memory=320MiB backend=lmdb persistence=snapshots shards=64 disk=cold apps=deduplication,carts value=100KB collections=few tags=hot fill=400% " +
+		"when=in-snapshot events=flush@2:0-3,slow-disk@2:2-2,stop@2:5-8 then=restart,export",
+	// FT.ALTER during a start's build gave the memory of the index to writers.
+	"seed=133707 max_memory=320MiB persistence=always shards=64 limits=few-connections apps=feed,articles collections=few tags=hot fill=400% " +
+		"when=while-building events=backup@2:6-11,alter-index@2:3-6,kill@2:1-2 then=restart,refill",
 	// CRDT.DIGEST blocked each shard while it read the disk.
 	"seed=4 setup=two-sites backend=rocksdb shards=1 apps=loader value=100KB fill=400% when=at-limit events=snapshot@0:0-1",
 	// A start held the longest AOF record of each shard.
