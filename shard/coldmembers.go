@@ -155,7 +155,7 @@ func (s *Shard) dueInMemory(n Need, now int64) keyspace.Entry {
 func (s *Shard) showIfReadable(bench *Bench, e keyspace.Entry, visit func(*Collection)) {
 	d := s.set.disk.Load()
 	s.disk.counts.readUnderTurn.Add(1)
-	stub := s.set.stubOf(e, d.written.Load(), math.MaxInt64)
+	stub := s.set.stubOf(e, d.written.Load(), math.MaxInt64, shelveInMemory)
 	if value, err := d.ReadValue(stub.Address); err == nil {
 		_ = bench.Show(&stub, value, func(_ keyspace.Entry, v *Collection) { visit(v) })
 	}

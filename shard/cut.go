@@ -21,9 +21,10 @@ type cut struct {
 	large []*cutLarge   // values that are being taken, one after the other
 	named map[cutName]*cutLarge
 
-	written  uint64 // setDisk.written when it began, and so before the snapshot's View was opened
-	withheld int64  // about how many bytes of large values it has whose keys were evicted
-	evicted  int64  // bytes of other values that eviction has made it take since the last slice
+	written     uint64 // setDisk.written when it began, and so before the snapshot's View was opened
+	withheld    int64  // about how many bytes of large values it has whose keys were evicted
+	withheldMax int64  // the largest of those values so far
+	evicted     int64  // bytes of other values that eviction has made it take since the last slice
 
 	flushed int64 // bytes of the databases that are gone; see cut_flushed.go
 	spilled int64 // bytes that the taker has spilled to get rid of those
@@ -48,7 +49,9 @@ type Taker interface {
 	// it is a collection. Keys and members whose time has come may be among what is taken.
 	Take(database int, e keyspace.Entry, v *Collection)
 	// TakeStub takes a key whose value is on disk, at least in part, and was when the cut began.
+	// Before it, Shelve is given the parts of that value that only memory has, which are borrowed.
 	TakeStub(database int, stub Stub)
+	Shelve(chunk []byte) ReadChunk
 	// Large says that a collection is better taken in parts. Begin puts one behind the values
 	// that have been begun, and BeginText a string. Continue goes on with the first of them for
 	// about so many nanoseconds, and tells whether there is more of it. Halt is called where it
@@ -58,6 +61,8 @@ type Taker interface {
 	BeginText(database int, e keyspace.Entry, text *keyspace.Text)
 	Continue(nanos int64) (more bool)
 	Halt()
+	// Prefer moves one of the values that have been begun, counted from 0, right behind the first.
+	Prefer(index int)
 	// Hold says that so many bytes more are kept in memory for strings that were begun and
 	// have no key any more; fewer if below 0.
 	Hold(bytes int)
@@ -178,6 +183,8 @@ type nobody struct{}
 
 func (nobody) Take(int, keyspace.Entry, *Collection)         {}
 func (nobody) TakeStub(int, Stub)                            {}
+func (nobody) Shelve([]byte) ReadChunk                       { return nil }
+func (nobody) Prefer(int)                                    {}
 func (nobody) Large(*Collection) bool                        { return false }
 func (nobody) Begin(int, keyspace.Entry, *object.Past)       {}
 func (nobody) BeginText(int, keyspace.Entry, *keyspace.Text) {}
@@ -195,7 +202,8 @@ func (s *Shard) take(number int, e keyspace.Entry) {
 		return
 	}
 	if OnDisk(e) {
-		s.cut.taker.TakeStub(number, s.set.stubOf(e, s.cut.written, s.set.snapshotBytesMax()))
+		stub := s.set.stubOf(e, s.cut.written, s.set.snapshotBytesMax(), s.cut.taker.Shelve)
+		s.cut.taker.TakeStub(number, stub)
 		return
 	}
 	if e.IsString() {

@@ -134,7 +134,7 @@ func (s *Shard) evictStep(most int64, l *Limit, bytes int64) (done bool) {
 
 // A key that a cut has not taken stays in memory for it when it is evicted. That is not counted, or eviction
 // would go on until all such keys are gone. It is bounded instead: by accounts.WithheldValues, of which each
-// shard has its share, or by so many bytes.
+// shard has its share, or by so many bytes. Where no other keys are left to go, shedWithheld bounds it.
 const cutBehindBytesMin = 1 << 20
 
 func (s *Shard) withheldBytes() int64 {

@@ -652,7 +652,7 @@ func (d DB) EachValue(s *Shard, visit func(e keyspace.Entry, v *Collection)) {
 		var err error
 		if !OnDisk(e) {
 			visit(e, d.OpenCollection(e.Key(), e))
-		} else if stub := s.set.stubOf(e, s.set.disk.Load().written.Load(), math.MaxInt64); stub.Paged {
+		} else if stub := s.set.stubOf(e, s.set.disk.Load().written.Load(), math.MaxInt64, shelveInMemory); stub.Paged {
 			s.disk.counts.readUnderTurn.Add(1)
 			err = bench.ShowPaged(&stub, s.set.disk.Load().segments, visit)
 		} else {

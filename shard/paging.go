@@ -2,8 +2,6 @@ package shard
 
 import (
 	"bytes"
-	"encoding/binary"
-	"maps"
 	"math"
 
 	"hyperkv/internal/accounts"
@@ -316,7 +314,7 @@ func (s *Shard) undoPagings() {
 
 // stubOf is StubOf for a value that is OnDisk, and for one who is going to read all of it from a backend or view that has the
 // checkpoints up to a number. That is step 3. A value of any type is Paged if it has more than bytesMax.
-func (set *Set) stubOf(e keyspace.Entry, written uint64, bytesMax int64) Stub {
+func (set *Set) stubOf(e keyspace.Entry, written uint64, bytesMax int64, shelve func(chunk []byte) ReadChunk) Stub {
 	stub, g := StubOf(e), pagingOf(e)
 	isLarge := stub.Parted && wholeBytes(e) > bytesMax && set.disk.Load().segments != nil
 	isPagedQueue := set.mayOutgrow(e) || object.IsQueue(e.Type()) && set.mayPage(e)
@@ -324,17 +322,8 @@ func (set *Set) stubOf(e keyspace.Entry, written uint64, bytesMax int64) Stub {
 		stub.Paged = isLarge || stub.Parted && isPagedQueue && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))
 		return stub
 	}
-	v := e.DB().Value(0, e)
-	var rest map[uint32][]byte
-	// Resident copies all leaves that are in memory. So a queue that fits into memory is read whole unless most of it is absent.
-	if stub.Paged = isLarge || set.mayOutgrow(e) || isPagedQueue && g.marks.AbsentBytes() > int64(e.ValueBytes()); stub.Paged {
-		rest = g.marks.Resident(v.Type(), &v)
-	} else {
-		rest = g.marks.Overlay(v.Type(), &v, diskOf(e.DB()).parts[g.number].takenBy <= written)
-	}
-	head := append(binary.AppendUvarint([]byte{byte(e.Encoding())}, uint64(e.MemberDeadline())), rest[0]...)
-	delete(rest, 0)
-	stub.Bytes, stub.resident = int(wholeBytes(e)), &Segments{Head: head, Rest: rest}
+	stub.Paged = isLarge || set.mayOutgrow(e) || isPagedQueue && g.marks.AbsentBytes() > int64(e.ValueBytes())
+	stub.Bytes, stub.shelf = int(wholeBytes(e)), newShelf(e, g, diskOf(e.DB()).parts[g.number].takenBy <= written, stub.Paged, shelve)
 	return stub
 }
 
@@ -345,17 +334,6 @@ func (set *Set) snapshotBytesMax() int64 {
 		return max(accounts.BulkyValue.Of(limit)/int64(len(set.Shards)), bytesMin)
 	}
 	return math.MaxInt64
-}
-
-// over returns the segments of an object.Marks.Overlay together with those that it takes from the stored value.
-func (overlay *Segments) over(stored Segments) Segments {
-	whole := Segments{Head: overlay.Head, Rest: maps.Clone(overlay.Rest)}
-	for number, segment := range whole.Rest {
-		if segment == nil {
-			whole.Rest[number] = stored.Rest[number]
-		}
-	}
-	return whole
 }
 
 // WasPaged reports whether a queue had absent leaves when it was stored, and so may be larger than memory.
@@ -376,12 +354,12 @@ func readPaged(from SegmentReader, number uint64, t object.Type) (value Segments
 }
 
 // ShowPaged is Show for a collection that is Paged. The leaves are read while visit runs, which ends at one that cannot be.
-func (b *Bench) ShowPaged(stub *Stub, from SegmentReader, visit func(e keyspace.Entry, v *Collection)) (err error) {
-	var value Segments
-	if stub.resident != nil {
-		value = *stub.resident
-		value.paged = true
-	} else if value, err = readPaged(from, stub.Number, stub.Type); err != nil {
+func (b *Bench) ShowPaged(stub *Stub, from SegmentReader, visit func(e keyspace.Entry, v *Collection)) error {
+	if stub.shelf != nil {
+		from = shelfReader{stub.shelf, from}
+	}
+	value, err := readPaged(from, stub.Number, stub.Type)
+	if err != nil {
 		return err
 	}
 	return b.show(stub, value, from, visit)

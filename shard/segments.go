@@ -219,8 +219,8 @@ type Stub struct {
 	Bytes    int
 	// Paged says that the value is to be read by Bench.ShowPaged or ReadString, because it is a large part of memory or more.
 	Paged bool
-	// resident is nil, or what the backend lacks of a value that is not a stub, but has absent leaves.
-	resident *Segments
+	// shelf is nil, or has what the backend lacks of a value that is not a stub, but has absent leaves.
+	shelf *shelf
 }
 
 // StubOf is that of an entry which IsStub. Its Name is borrowed.
@@ -252,9 +252,11 @@ func (s *Stub) ReadString(from SegmentReader, begin func(length int), visit func
 type Bench struct{ db *keyspace.DB }
 
 // Show shows a key with its value, borrowed; v is nil for a string.
-func (b *Bench) Show(stub *Stub, value Segments, visit func(e keyspace.Entry, v *Collection)) error {
-	if stub.resident != nil {
-		value = stub.resident.over(value)
+func (b *Bench) Show(stub *Stub, value Segments, visit func(e keyspace.Entry, v *Collection)) (err error) {
+	if stub.shelf != nil {
+		if value, err = stub.shelf.over(value); err != nil {
+			return err
+		}
 	}
 	return b.show(stub, value, nil, visit)
 }

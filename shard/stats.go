@@ -358,6 +358,7 @@ func (s *Shard) publish() {
 	}
 	if s.publishFootprint(); s.cut != nil {
 		s.shedFlushed()
+		s.shedWithheld()
 	}
 	if st.evictedNanos != st.public.evictedNanos.Load() {
 		st.public.evicted.Store(st.evicted)

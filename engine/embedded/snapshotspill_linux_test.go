@@ -306,3 +306,35 @@ func TestSnapshotWithoutASpoolFailsBeforeOldValuesOutgrowTheLimit(t *testing.T) 
 	f(keys/10, nil)
 	f(keys, snapshot.ErrTooFar)
 }
+
+// Writers go round the hashes of a full cache while its snapshot stands still. So all hashes are begun, and any may be evicted.
+func TestEvictedLargeValuesDoNotWaitInMemory(t *testing.T) {
+	const keys, fields, fieldBytes = 12, 12, 100_000
+	value := strings.Repeat("v", fieldBytes)
+	f := func(dir string, wantErr error) {
+		t.Helper()
+		l := newLab(t, 1, epoch)
+		defer l.Close()
+		c := l.client(t)
+		defer c.Close()
+		write := func(round string) {
+			for i := range keys * fields {
+				must(t, c, "HSET", strconv.Itoa(i%keys), round+strconv.Itoa(i), value)
+			}
+		}
+		write("old")
+		err := l.changeDuringSnapshot(t, dir, func(l *lab) {
+			must(t, c, "CONFIG", "SET", "maxmemory-policy", "allkeys-random")
+			write("new")
+			write("newer")
+			if bytes, limit := l.Shards.Bytes(), l.MaxMemory(); bytes > limit+limit/4 {
+				t.Errorf("old and new data take %d bytes of %d", bytes, limit)
+			}
+		})
+		if !errors.Is(err, wantErr) {
+			t.Error("the snapshot has ended with:", err)
+		}
+	}
+	f(t.TempDir(), nil)
+	f(t.TempDir()+"/missing", snapshot.ErrTooFar)
+}

@@ -1,9 +1,6 @@
 package sites
 
 import (
-	"cmp"
-	"sync"
-
 	"hyperkv/engine"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/slot"
@@ -21,17 +18,15 @@ func startDigest(s *engine.Session, c *engine.Command, args [][]byte) bool {
 		if !isSite(e.Shards) {
 			return errNoSite
 		}
-		sums, errs := make([]uint64, len(shards)), make([]error, len(shards))
-		var walks sync.WaitGroup
-		for i, sh := range shards {
-			walks.Go(func() { sums[i], errs[i] = digestInSteps(e, sh, partitions) })
-		}
-		walks.Wait()
 		var sum uint64
-		for _, part := range sums {
+		for _, sh := range shards { // one at a time, since each may hold a whole value from disk
+			part, err := digestInSteps(e, sh, partitions)
+			if err != nil {
+				return err
+			}
 			sum += part
 		}
-		return cmp.Or(cmp.Or(errs...), w.Int(int64(sum)))
+		return w.Int(int64(sum))
 	})
 	return true
 }

@@ -123,6 +123,13 @@ func (t *taker) Continue(nanos int64) (more bool) {
 	return false
 }
 
+// Prefer implements shard.Taker.
+func (t *taker) Prefer(index int) {
+	l := t.large[index]
+	copy(t.large[2:], t.large[1:index])
+	t.large[1] = l
+}
+
 // endPart ends the part that a slice has begun, if any.
 func (t *taker) endPart() {
 	if len(t.large) > 0 && t.large[0].written() {
@@ -146,6 +153,7 @@ func (t *taker) cut(l *large) {
 	}
 	if t.isShedding && len(p.bytes) > 0 {
 		if extent, isSpilled := t.put(p.bytes); isSpilled {
+			t.keepSpare(p.bytes, t.roomMax)
 			p.bytes, p.shed = nil, extent
 		}
 	}

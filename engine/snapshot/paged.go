@@ -43,7 +43,7 @@ func (c *Cut) writePaged(ctx context.Context, sink Sink) error {
 			if err := t.writePaged(ctx, &bench, c.view.(shard.SegmentReader), &t.paged[i], sink); err != nil {
 				return err
 			}
-			t.paged[i] = stub{}
+			c.spill.release(&t.paged[i])
 		}
 	}
 	return nil

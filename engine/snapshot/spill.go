@@ -18,7 +18,8 @@ import (
 //  1. The parts of a large value wait until the value is complete.
 //  2. Old values that queue behind a slow sink wait until the shard's cut has ended. A goroutine moves them to the spool.
 //  3. Changes can outrun that goroutine: one pipeline of pops may copy a hundred lists. Their shard then writes to the spool itself.
-//  4. The keys of a flushed database go there when new data needs their memory: see Spill.
+//  4. The keys of a flushed database go there when new data needs their memory, and so do large values that were evicted: see Spill.
+//  5. What only memory has of a paged value waits until the value is written: see Shelve.
 //
 // Without a spool, or with a full one, a large value goes to a PartSink as its parts come, a change copies only the leaves that it
 // touches, and the snapshot fails before old values take more than all free memory. Safe for concurrent use.
@@ -114,23 +115,34 @@ func (t *taker) lacksRoomFor(bytes int) bool {
 	return t.spill != nil && !t.isScanning && t.spill.exceeds(t.spill.queuedBytes.Load()+int64(bytes)) && !t.canSpill()
 }
 
-// overflow takes care of a block that a change has made if the room is taken, and reports whether it has. Otherwise the block takes room.
+// makeRoom is for a copy that takes so much memory while it waits. If the room is taken, it spills the bytes or fails the snapshot.
+func (t *taker) makeRoom(p []byte, memoryBytes int64) (_ spool.Extent, isGone bool) {
+	queued := t.spill.queuedBytes.Load() + memoryBytes
+	if t.failed != nil || !t.isShedding && !t.spill.exceeds(queued) {
+		return spool.Extent{}, t.failed != nil
+	}
+	extent, isSpilled := t.put(p)
+	if !isSpilled && !t.isShedding && t.spill.overruns(queued) { // the shard sees to what it sheds
+		t.Overrun()
+	}
+	return extent, isSpilled || t.failed != nil
+}
+
+// overflow reports whether makeRoom has seen to a block that a change has made. Otherwise the block takes room.
 func (t *taker) overflow(b *Block) bool {
-	s := t.spill
-	if queued := s.queuedBytes.Load() + int64(cap(b.Bytes)); t.isShedding || s.exceeds(queued) {
-		if extent, isSpilled := t.put(b.Bytes); isSpilled {
-			t.overflowed = append(t.overflowed, piece{extent: extent, keys: b.Keys})
-			return true
-		}
-		if !t.isShedding && s.overruns(queued) { // the shard sees to a flushed database
-			t.Overrun()
-			return true
-		}
+	extent, isGone := t.makeRoom(b.Bytes, int64(cap(b.Bytes)))
+	if isGone || t.spoolRefuses {
 		t.keepSpare(b.Bytes, t.roomMax)
+	}
+	if isGone {
+		t.overflowed = append(t.overflowed, piece{extent: extent, keys: b.Keys})
+		return true
+	}
+	if t.spoolRefuses {
 		b.Bytes = slices.Clone(b.Bytes) // no larger than what a deletion has freed
 	}
 	b.queuedBytes = int64(cap(b.Bytes))
-	s.queuedBytes.Add(b.queuedBytes)
+	t.spill.queuedBytes.Add(b.queuedBytes)
 	return false
 }
 
@@ -139,7 +151,6 @@ func (t *taker) put(p []byte) (_ spool.Extent, isSpilled bool) {
 	put := t.spill.put(p, 0)
 	if t.spoolRefuses = put.refused != nil; !t.spoolRefuses {
 		t.shedBytes += int64(len(p))
-		t.keepSpare(p, t.roomMax)
 	}
 	return put.extent, !t.spoolRefuses
 }

@@ -16,6 +16,7 @@ import (
 type stub struct {
 	shard.Stub
 	database int
+	shelved  []piece
 	value    shard.Segments
 	err      error
 }
@@ -29,16 +30,19 @@ const (
 
 // TakeStub implements shard.Taker.
 func (t *taker) TakeStub(database int, s shard.Stub) {
-	if s.Name = bytes.Clone(s.Name); s.Paged {
-		t.paged = append(t.paged, stub{Stub: s, database: database})
+	s.Name = bytes.Clone(s.Name)
+	taken := stub{Stub: s, database: database, shelved: t.shelved}
+	if t.shelved = nil; s.Paged {
+		t.paged = append(t.paged, taken)
 		return
 	}
-	t.stubs, t.stubBytes = append(t.stubs, stub{Stub: s, database: database}), t.stubBytes+s.Bytes
+	t.stubs, t.stubBytes = append(t.stubs, taken), t.stubBytes+s.Bytes
 }
 
 // A stubWriter makes blocks of stubs. It belongs to the goroutine that runs a taker.
 type stubWriter struct {
 	view  shard.ValueReader
+	spill *spill
 	bench shard.Bench
 	taker *taker // which no shard knows
 }
@@ -87,7 +91,7 @@ func (w *stubWriter) take(stubs []stub) error {
 			}
 			w.taker.o.Unreadable(err)
 		}
-		*s = stub{}
+		w.spill.release(s)
 	}
 	return nil
 }

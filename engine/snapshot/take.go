@@ -234,8 +234,9 @@ type taker struct {
 	large     []*large // that have been begun; the first is being written
 	parts     []part   // of them, that were written
 	stubs     []stub
-	stubBytes int    // of their values
-	paged     []stub // that are written last; see paged.go
+	stubBytes int     // of their values
+	paged     []stub  // that are written last; see paged.go
+	shelved   []piece // for the next stub
 	// unbounded says that all of it is to stay in memory.
 	unbounded bool
 	// annexesLeftOut counts streams. It is atomic because run writes values outside the turn.
@@ -386,7 +387,7 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 		t.total += uint64(b.Keys)
 		return out.write(b)
 	}
-	fromDisk := stubWriter{view: view, taker: newTaker(t.shard, t.limits, t.now, t.o)}
+	fromDisk := stubWriter{view: view, spill: t.spill, taker: newTaker(t.shard, t.limits, t.now, t.o)}
 	fromDisk.taker.unbounded, fromDisk.taker.roomMax = true, t.roomMax
 	defer fromDisk.bench.Close()
 	var stubs []stub

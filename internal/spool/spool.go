@@ -61,6 +61,11 @@ func (f *File) Put(p []byte) (Extent, error) {
 // Take returns the bytes of an extent, and drops the extent.
 func (f *File) Take(e Extent) ([]byte, error) {
 	defer f.Drop(e)
+	return f.Read(e)
+}
+
+// Read returns the bytes of an extent.
+func (f *File) Read(e Extent) ([]byte, error) {
 	p := make([]byte, e.Bytes)
 	_, err := f.file.ReadAt(p, e.at)
 	if err == nil && crc32.ChecksumIEEE(p) != e.checksum {

@@ -105,11 +105,18 @@ func (cluster *site) copiesAgree() error {
 
 func (w *world) disksWithin(dataBytes int64) func() error {
 	return onEach(w.members(), func(s *server) error {
-		if used, most := s.diskBytes(), diskBytesMax(w.story, dataBytes); used > most {
+		if used, most := s.diskBytes(), diskBytesMax(w.story, dataBytes)+w.heldDiskBytes(s); used > most {
 			return fmt.Errorf("%d MiB of data take %d MiB of disk, and may take %d", dataBytes/mib, used/mib, most/mib)
 		}
 		return nil
 	})
+}
+
+func (w *world) heldDiskBytes(s *server) int64 {
+	if w.has(exceptions[heldLog].in) || w.has(exceptions[heldPages].in) {
+		return s.heldDiskBytes.Load()
+	}
+	return 0
 }
 
 func (w *world) checkRestore() bool {

@@ -96,6 +96,8 @@ const (
 	fullCopy
 	slowReplica
 	keptFile
+	heldLog
+	heldPages
 )
 
 var exceptions = []exception{
@@ -109,6 +111,8 @@ var exceptions = []exception{
 	quotaBySlots:     {"", "tenant nodes hot|few", "reference/tenants.md", "also if a hash tag puts all keys there"},
 	slowReplica:      {"", "replicated|followed outage|disaster", "reference/memory.md", "output for slow replicas"},
 	keptFile:         {"", "lmdb", "storage.md", "file never shrinks"},
+	heldLog:          {"", "in-snapshot aof", "reference/data-directory.md", "what clients write while one snapshot is taken"},
+	heldPages:        {"", "in-snapshot lmdb", "reference/storage.md", "grows during a snapshot"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
 	{deliveredTwice, "sites orders", "sites.md", "delivered at its origin site, and possibly at others"},

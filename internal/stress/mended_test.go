@@ -6,6 +6,11 @@ import "testing"
 
 // mendedStories show faults that must not return. The flag -mended plays them.
 var mendedStories = []string{
+	// A snapshot held copies of all leaves in memory of the paged values.
+	"seed=532460 max_memory=320MiB backend=lmdb policy=allkeys-lrm full=evict shards=8 apps=carts value=1MiB fill=400% when=in-snapshot events=snapshot@2:6-7",
+	// A snapshot held any number of large values that were evicted, and CRDT.DIGEST one value from disk for each shard.
+	"seed=532460 setup=two-sites max_memory=320MiB backend=lmdb policy=allkeys-lrm full=evict shards=8 apps=carts value=1MiB fill=400% " +
+		"when=in-snapshot events=cut@2:0-7,stop@2:3-7 then=refill,restore",
 	// A snapshot that could not spill held large values whole, and any number of old ones.
 	"seed=135980 max_memory=320MiB policy=volatile-random shards=8 disk=tight apps=frequencies,blocklist value=1MiB tags=hot fill=100% " +
 		"when=in-snapshot events=backup@3:2-4 then=restart",

@@ -35,6 +35,8 @@ type server struct {
 	process atomic.Pointer[testkit.Process] // nil while the server is down
 	// isJudged says that the process runs the binary under test. isLost says that the server is gone for good.
 	isJudged, isLost atomic.Bool
+	// heldDiskBytes is how much the disk has grown while a slow reader held a snapshot open.
+	heldDiskBytes atomic.Int64
 	// holds counts the events that keep the server down.
 	holds int
 	// isStopping says that the process was sent SIGTERM, and hadFullDisk that an event has filled the disk.
@@ -65,7 +67,7 @@ func (s *server) flags() []string {
 	}
 	flags = append(flags, "--data-dir", s.dataDir(), "--metrics-host", s.host, "--metrics-port", adminPort, "--enable-profiling")
 	if s.site == nil {
-		return flags
+		return append(flags, "--site-id", "0") // the spare may be given a site's backup
 	}
 	flags = append(flags, "--max-memory", itoa(int(w.memoryBytes())), "--worker-threads", itoa(w.number("shards")))
 	for _, c := range w.choices {

@@ -53,7 +53,8 @@ func restartUntil(line string) func(*world, *server) {
 // holdSnapshot fetches a copy as "redis-cli --rdb" does, so slowly that the snapshot outlasts the events.
 func holdSnapshot(w *world, s *server) {
 	awaitFull(w, s)
-	conn, err := net.Dial("tcp", s.writable().address())
+	s = s.writable()
+	conn, err := net.Dial("tcp", s.address())
 	if err == nil {
 		request := resp.AppendCommandString(nil, "REPLCONF", "capa", "eof", "rdb-only", "1")
 		context.AfterFunc(w.load.ctx, func() { _ = conn.Close() })
@@ -65,8 +66,9 @@ func holdSnapshot(w *world, s *server) {
 	if w.history.Println(s, "holds a snapshot:", err); err != nil {
 		return
 	}
-	ctx := w.load.ctx
+	ctx, before := w.load.ctx, s.diskBytes()
 	w.watchers.Go(func() {
+		defer func() { s.heldDiskBytes.Store(max(s.diskBytes()-before, 0)) }()
 		for err := error(nil); !errors.Is(err, net.ErrClosed) && sleep(ctx, 100*time.Millisecond); {
 			_, err = io.CopyN(io.Discard, conn, 64*kib)
 		}

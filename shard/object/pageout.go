@@ -144,20 +144,11 @@ func (m *Marks) Undo() {
 	m.absent, m.absentBytes, m.undo = m.absent+len(u.wereAbsent), u.absentBytes, nil
 }
 
-// Resident returns copies of all that memory has of a collection, as segments for LoadPaged. Absent leaves have their
-// numbers on disk, and the others have numbers above those.
-func (m *Marks) Resident(t Type, h reading) map[uint32][]byte {
-	segments := map[uint32][]byte{}
-	w := segmentWriter{arena: h.Nodes(), last: m.last, put: func(segment uint32, bytes []byte) { segments[segment] = slices.Clone(bytes) }}
-	w.writeHead(t, h)
-	return segments
-}
-
-// Overlay is Resident for one who is going to read the stored value too, and to Load both together. A segment is nil where the
-// stored one is to be taken. isCurrent says that this reader finds all that Store has told, and not only the absent leaves.
-func (m *Marks) Overlay(t Type, h reading, isCurrent bool) map[uint32][]byte {
-	segments := map[uint32][]byte{}
-	w := segmentWriter{arena: h.Nodes(), last: m.last, put: func(segment uint32, bytes []byte) { segments[segment] = slices.Clone(bytes) }}
+// Overlay gives put the segments of a collection, borrowed and the head last, for one who can read the stored value too. A segment is
+// nil where the stored one is to be taken, and the others have numbers above those. isCurrent says that this reader finds all that
+// Store has told, and not only the absent leaves.
+func (m *Marks) Overlay(t Type, h reading, isCurrent bool, put func(segment uint32, bytes []byte)) {
+	w := segmentWriter{arena: h.Nodes(), last: m.last, put: put}
 	w.stored = func(ref ds.Ref) (segment uint32, ok bool) {
 		if isAbsent(ref) {
 			segment, ok = segmentOf(ref), true
@@ -165,10 +156,9 @@ func (m *Marks) Overlay(t Type, h reading, isCurrent bool) map[uint32][]byte {
 			segment, ok = known.segment, !known.changed && known.height == 0 && !known.leaves.nests()
 		}
 		if ok {
-			segments[segment] = nil
+			put(segment, nil)
 		}
 		return segment, ok
 	}
 	w.writeHead(t, h)
-	return segments
 }

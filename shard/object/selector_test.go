@@ -2,7 +2,6 @@ package object
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -236,12 +235,12 @@ func TestSelectedLeavesAreAllThatDeadlinesNeed(t *testing.T) {
 }
 
 func (h *selectedHome) wantOverlayToLoad(t *testing.T, kind Type, model Home, isCurrent bool) {
-	segments := h.marks.Overlay(kind, h, isCurrent)
-	for number, segment := range maps.Clone(segments) {
-		if segment == nil {
+	segments := map[uint32][]byte{}
+	h.marks.Overlay(kind, h, isCurrent, func(number uint32, segment []byte) {
+		if segments[number] = slices.Clone(segment); segment == nil {
 			segments[number] = h.segments[number]
 		}
-	}
+	})
 	var arena ds.Arena
 	defer arena.Close()
 	root, _, err := loadSegments(kind, h.encoding, segments, &arena)
