@@ -13,18 +13,12 @@ import (
 	"time"
 
 	"hyperkv/engine/snapshot"
-	"hyperkv/internal/spool"
 	"hyperkv/internal/testkit"
 )
 
 // fill makes the data take all of max_memory, and lets snapshots spill to a folder.
 func (l *lab) fill(t *testing.T, dir string) {
 	t.Helper()
-	if f, err := spool.Create(dir, 0); err == nil {
-		f.Close()
-	} else if errors.Is(err, errors.ErrUnsupported) {
-		t.Skip(err)
-	}
 	l.SpoolDir.Store(&dir)
 	must(t, l.client(t), "CONFIG", "SET", "maxmemory-policy", "noeviction", "maxmemory", strconv.FormatInt(l.Shards.Bytes(), 10))
 }

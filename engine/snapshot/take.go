@@ -421,7 +421,8 @@ func (t *taker) run(ctx context.Context, p *pace, view shard.ValueReader, out *o
 			}
 			if !isOpen || closing > 0 { // otherwise blocks wait where they can spill
 				blocks, t.ready, t.behind = t.ready, blocks, 0
-				stubs, t.stubs, t.stubBytes = append(stubs, t.stubs...), t.stubs[:0], 0
+				stubs = append(stubs, t.stubs...)
+				t.stubs, t.stubBytes = slices.Delete(t.stubs, 0, len(t.stubs)), 0
 			}
 			if t.failed != nil {
 				err = t.failed

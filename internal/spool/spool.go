@@ -32,11 +32,14 @@ var (
 	errDamaged = errors.New("the checksum is wrong")
 )
 
-// Create makes a file in a folder, which holds at most so many bytes at a time. Only Linux has it, and not on each file system.
+// Create makes a file in a folder, which holds at most so many bytes at a time.
 func Create(dir string, bytesMax int64) (*File, error) {
-	file, err := createUnnamed(dir)
+	file, err := os.CreateTemp(dir, "spool-*.tmp") // not each file system has O_TMPFILE
 	if err != nil {
 		return nil, err
+	}
+	if err := os.Remove(file.Name()); err != nil {
+		return nil, errors.Join(err, file.Close())
 	}
 	f := &File{file: file}
 	f.leftBytes.Store(bytesMax)
@@ -72,7 +75,7 @@ func (f *File) Read(e Extent) ([]byte, error) {
 		err = errDamaged
 	}
 	if err != nil {
-		return nil, fmt.Errorf("read a temporary file in %s: %w", f.file.Name(), err)
+		return nil, fmt.Errorf("read the temporary file %s: %w", f.file.Name(), err)
 	}
 	return p, nil
 }

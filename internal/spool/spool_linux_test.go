@@ -11,9 +11,7 @@ func create(t *testing.T, bytesMax int64) *File {
 	t.Helper()
 	dir := t.TempDir()
 	f, err := Create(dir, bytesMax)
-	if errors.Is(err, errors.ErrUnsupported) {
-		t.Skip(err)
-	} else if err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(f.Close)

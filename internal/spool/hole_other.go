@@ -7,6 +7,4 @@ import (
 	"os"
 )
 
-func createUnnamed(string) (*os.File, error) { return nil, errors.ErrUnsupported }
-
 func punchHole(*os.File, int64, int64) error { return errors.ErrUnsupported }
