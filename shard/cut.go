@@ -21,10 +21,10 @@ type cut struct {
 	large []*cutLarge   // values that are being taken, one after the other
 	named map[cutName]*cutLarge
 
-	written     uint64 // setDisk.written when it began, and so before the snapshot's View was opened
-	withheld    int64  // about how many bytes of large values it has whose keys were evicted
-	withheldMax int64  // the largest of those values so far
-	evicted     int64  // bytes of other values that eviction has made it take since the last slice
+	written     uint64          // setDisk.written when it began, and so before the snapshot's View was opened
+	withheld    int64           // about how many bytes of large values it has whose keys were evicted
+	allWithheld *withheldValues // the Set's; see cut_withheld.go
+	evicted     int64           // bytes of other values that eviction has made it take since the last slice
 
 	flushed int64 // bytes of the databases that are gone; see cut_flushed.go
 	spilled int64 // bytes that the taker has spilled to get rid of those
@@ -86,9 +86,10 @@ func (c *Call) BeginCut(taker func(shard int) Taker) { c.beginCut(taker, false) 
 func (c *Call) BeginCutWithLedger(taker func(shard int) Taker) { c.beginCut(taker, true) }
 
 func (c *Call) beginCut(taker func(shard int) Taker, withLedger bool) {
+	c.set.withheld.largestBytes.Store(0)
 	for _, s := range c.shards {
 		invariant.Assert(s.cut == nil, "a cut begins while another is taken")
-		s.cut = &cut{taker: taker(s.Index), named: make(map[cutName]*cutLarge)}
+		s.cut = &cut{taker: taker(s.Index), allWithheld: &s.set.withheld, named: make(map[cutName]*cutLarge)}
 		if s.disk != nil {
 			s.cut.written = s.set.disk.Load().written.Load()
 		}

@@ -67,7 +67,7 @@ func (s *Shard) takeLarge(at *cutDatabase, end int64) (more bool) {
 			if l.free(end) {
 				return true
 			}
-			c.withheld -= l.withheld
+			c.withhold(l, 0)
 			if number := slices.Index(s.databases, l.name.db); number >= 0 {
 				s.stats.touch(number)
 			}
@@ -125,8 +125,7 @@ func (c *cut) hold(l *cutLarge, e keyspace.Entry, n *notice) keyspace.Entry {
 	}
 	c.forget(l)
 	if n.evicts {
-		l.withheld = int64(l.bytes())
-		c.withheld, c.withheldMax = c.withheld+l.withheld, max(c.withheldMax, l.withheld)
+		c.withhold(l, int64(l.bytes()))
 		c.prefer(l)
 	}
 	if l.text != nil {
@@ -137,35 +136,6 @@ func (c *cut) hold(l *cutLarge, e keyspace.Entry, n *notice) keyspace.Entry {
 	}
 	l.remains, l.gone = e.DB().Withhold(e), true
 	return e
-}
-
-// prefer has a value taken as soon as the one that is being taken is complete.
-func (c *cut) prefer(l *cutLarge) {
-	begun := c.large
-	if begun[0].taken { // the Taker no longer has it
-		begun = begun[1:]
-	}
-	if i := slices.Index(begun, l); i > 1 {
-		copy(begun[2:], begun[1:i])
-		begun[1] = l
-		c.taker.Prefer(i)
-	}
-}
-
-// shedWithheld spills large values whose keys were evicted, as far as they exceed the shard's part of what a cut may hold beyond
-// max_memory. So writers pay, as for a flushed database. A cut that cannot spill may hold one value more, because the first victim is
-// seldom one that it has taken.
-func (s *Shard) shedWithheld() {
-	c, allowed := s.cut, s.set.limit.Load().MaxMemory/unspilledParts/int64(len(s.set.Shards))
-	for c != nil && allowed > 0 && c.withheld > allowed && !s.undoes() {
-		s.set.LongAhead()
-		if _, can := c.taker.Spill(func() { s.takeDatabase(false, clock.Monotonic()+spillSliceNanos) }); !can {
-			if c.withheld-c.withheldMax <= allowed {
-				return
-			}
-			c.taker.Overrun()
-		}
-	}
 }
 
 // rename follows a value to another key of the same database.
@@ -186,6 +156,7 @@ func (c *cut) regain(l *cutLarge, name cutName, lost int) {
 		c.taker.Hold(-l.text.Len())
 	}
 	l.remains, l.gone = object.Remains{}, false
+	c.withhold(l, 0)
 }
 
 // forget says that no key has the value any more, or that it was taken.

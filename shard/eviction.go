@@ -134,7 +134,7 @@ func (s *Shard) evictStep(most int64, l *Limit, bytes int64) (done bool) {
 
 // A key that a cut has not taken stays in memory for it when it is evicted. That is not counted, or eviction
 // would go on until all such keys are gone. It is bounded instead: by accounts.WithheldValues, of which each
-// shard has its share, or by so many bytes. Where no other keys are left to go, shedWithheld bounds it.
+// shard has its share, or by so many bytes. Where no other keys are left to go, cut_withheld.go bounds it.
 const cutBehindBytesMin = 1 << 20
 
 func (s *Shard) withheldBytes() int64 {
@@ -145,7 +145,8 @@ func (s *Shard) withheldBytes() int64 {
 }
 
 func (s *Shard) cutIsBehind(l *Limit) bool {
-	return s.cut != nil && s.cut.withheld+s.cut.evicted > max(accounts.WithheldValues.Of(l.Bytes)/int64(len(s.set.Shards)), cutBehindBytesMin)
+	return s.cut != nil && (s.set.withheld.bytes.Load() > withheldBytesMax(l)/2 ||
+		s.cut.withheld+s.cut.evicted > max(accounts.WithheldValues.Of(l.Bytes)/int64(len(s.set.Shards)), cutBehindBytesMin))
 }
 
 // evict removes a key.

@@ -147,8 +147,10 @@ type Set struct {
 	unsweptBytes atomic.Int64
 	// flushedBytes is the sum of their cut.flushed.
 	flushedBytes atomic.Int64
-	exceeded     exceededTime
-	victimIdle   atomic.Int64
+	// withheld is that of their cuts.
+	withheld   withheldValues
+	exceeded   exceededTime
+	victimIdle atomic.Int64
 	// exhaustions counts how often Exhausted has said yes.
 	exhaustions atomic.Uint64
 	// chains is how many Chains are under way.

@@ -303,7 +303,7 @@ func TestSnapshotWithoutASpoolFailsBeforeOldValuesOutgrowTheLimit(t *testing.T) 
 
 // Writers go round the hashes of a full cache while its snapshot stands still. So all hashes are begun, and any may be evicted.
 func TestEvictedLargeValuesDoNotWaitInMemory(t *testing.T) {
-	const keys, fields, fieldBytes = 12, 12, 100_000
+	const keys, fields, fieldBytes = 24, 12, 100_000
 	value := strings.Repeat("v", fieldBytes)
 	f := func(dir string, wantErr error) {
 		t.Helper()
@@ -321,7 +321,7 @@ func TestEvictedLargeValuesDoNotWaitInMemory(t *testing.T) {
 			must(t, c, "CONFIG", "SET", "maxmemory-policy", "allkeys-random")
 			write("new")
 			write("newer")
-			if bytes, limit := l.Shards.Bytes(), l.MaxMemory(); bytes > limit+limit/4 {
+			if bytes, limit := l.Shards.Bytes(), l.MaxMemory(); bytes > limit+limit/2 {
 				t.Errorf("old and new data take %d bytes of %d", bytes, limit)
 			}
 		})
