@@ -3,7 +3,7 @@
 #
 # docs/docker.md describes the image.
 
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 RUN apt-get update && apt-get install -y --no-install-recommends liblmdb-dev librocksdb-dev
 WORKDIR /src
 COPY . .

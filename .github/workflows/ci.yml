@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 90
     # The scripts need root on Debian 12, and their tests make network namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 2g # the storage tests write up to 1 GB to /dev/shm
     steps:
       - uses: actions/checkout@v4

@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 240
     # The scripts need root on Debian 12, and their tests make network namespaces and mount small disks.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 2g # the storage tests write up to 1 GB to /dev/shm
     steps:
       - uses: actions/checkout@v4
@@ -34,6 +34,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -tags poll_opt ./...

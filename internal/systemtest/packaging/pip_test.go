@@ -207,7 +207,7 @@ func TestPipNamesWhatIsMissing(t *testing.T) {
 		}
 	}
 	programs := t.TempDir()
-	refused("there is no go on PATH. Install Go 1.26", dir, "PATH="+programs)
+	refused("there is no go on PATH. Install Go 1.27", dir, "PATH="+programs)
 	write(t, programs+"/go", "#!/bin/sh\necho go1.19.8\n")
 	refused("the go on PATH is go1.19.8", dir, "PATH="+programs)
 	refused("lmdb, which needs a C compiler", dir, "KVSTORE_BACKENDS=lmdb", "CC=nosuch-cc")
