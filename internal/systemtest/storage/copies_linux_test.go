@@ -10,7 +10,9 @@ import (
 
 func TestLargeValueIsInMemoryOnce(t *testing.T) {
 	testkit.Slow(t)
-	const limit, valueBytes = 256 << 20, 100 << 20
+	// The value is nearly the largest that the limit allows, because the buffers of checkpoints are shares of the limit. With them, the
+	// process takes up to 100 MiB beside the value, and that has to be clearly less than a second copy.
+	const limit, valueBytes = 256 << 20, 120 << 20
 	filled := func(command string) func(p process) {
 		return func(p process) {
 			testkit.Load(p.t, p.Conn, valueBytes/10_000, func(i int) []string {
@@ -36,7 +38,6 @@ func TestLargeValueIsInMemoryOnce(t *testing.T) {
 				peak := watchProcess(t, p.Process)
 				during := func(when string, f func()) {
 					f()
-					// The process has about 30 MiB of its own, and the backend's buffers.
 					if t.Logf("%s: %d MiB", when, peak()>>20); peak() > valueBytes*19/10 && !testkit.RaceEnabled {
 						t.Errorf("%s: the process has taken %d MiB", when, peak()>>20)
 					}
