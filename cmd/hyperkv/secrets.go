@@ -99,11 +99,11 @@ func flagIn(fs *pflag.FlagSet, word string) (name string, valueAt int) {
 // withoutLogin masks the user and the password of a URL in a word.
 func withoutLogin(word string) string {
 	before, rest, isURL := strings.Cut(word, "://")
-	at := strings.LastIndexByte(rest, '@')
-	if !isURL || at < 0 {
+	login, address, hasLogin := strings.CutLast(rest, "@")
+	if !isURL || !hasLogin {
 		return word
 	}
-	return before + "://" + stars(rest[:at]) + rest[at:]
+	return before + "://" + stars(login) + "@" + address
 }
 
 func stars(secret string) string { return strings.Repeat("*", len(secret)) }

@@ -4,7 +4,7 @@ package liblmdb
 
 /*
 #cgo lmdb_static CFLAGS: -DHYPERKV_LMDB_STATIC
-#cgo lmdb_static LDFLAGS: -l:liblmdb.a
+#cgo lmdb_static LDFLAGS: -Wl,--push-state -Wl,-Bstatic -llmdb -Wl,--pop-state
 #cgo linux,!lmdb_static LDFLAGS: -ldl
 #include "library.h"
 */

@@ -11,7 +11,10 @@ var ErrCorrupt = s2.ErrCorrupt
 func MaxEncodedLen(plainBytes int) int { return s2.MaxEncodedLen(plainBytes) }
 
 // Encode returns the block of plain. It lies in dst if that has MaxEncodedLen bytes.
-func Encode(dst, plain []byte) []byte { return s2.Encode(dst, plain) }
+func Encode(dst, plain []byte) []byte {
+	//lint:ignore SA1019 peers cannot read MinLZ, and Snappy's subset of S2 has no long repeats
+	return s2.Encode(dst, plain)
+}
 
 // DecodedLen returns the length that a block claims for its content.
 func DecodedLen(block []byte) (int, error) { return s2.DecodedLen(block) }

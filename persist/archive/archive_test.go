@@ -148,7 +148,7 @@ func TestKeys(t *testing.T) {
 	refused(t, "another key", add(t.Context(), encrypted, newKey(t), "b"))
 	// Who knows the public key can encrypt, and still cannot write a catalog.
 	forged := Folder(t.TempDir())
-	must(t, add(t.Context(), forged, &Key{identity: key.identity, mac: []byte("a guess")}, "a"))
+	must(t, add(t.Context(), forged, &Key{identity: key.identity, recipient: key.recipient, mac: []byte("a guess")}, "a"))
 	_, err := Open(t.Context(), forged, key)
 	refused(t, "forged", err)
 }

@@ -20,14 +20,15 @@ import (
 
 // A Key encrypts an archive: it is an identity of age. A nil one stands for none. Immutable.
 type Key struct {
-	identity *age.X25519Identity
+	identity  age.Identity
+	recipient age.Recipient
 	// mac authenticates the catalog: age lets everybody who knows the public key encrypt.
 	mac []byte
 }
 
-// CreateKey writes a new key to a file that is not there, as age-keygen does.
+// CreateKey writes a new post-quantum key to a file that is not there, as "age-keygen -pq" does.
 func CreateKey(path string) error {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateHybridIdentity()
 	if err != nil {
 		return err
 	}
@@ -59,12 +60,19 @@ func ReadKey(path string) (*Key, error) {
 		return nil, err
 	}
 	if all, err := age.ParseIdentities(bytes.NewReader(text)); err == nil && len(all) == 1 {
-		if identity, ok := all[0].(*age.X25519Identity); ok {
-			mac, err := hkdf.Key(sha256.New, []byte(identity.String()), nil, "hyperkv backup catalog", sha256.Size)
-			return &Key{identity, mac}, err
+		switch identity := all[0].(type) {
+		case *age.HybridIdentity:
+			return keyOf(identity, identity.Recipient(), identity.String())
+		case *age.X25519Identity:
+			return keyOf(identity, identity.Recipient(), identity.String())
 		}
 	}
-	return nil, fmt.Errorf(`%s does not have one key that begins with AGE-SECRET-KEY-1: "hyperkv backup keygen FILE" and age-keygen make such a file`, path)
+	return nil, fmt.Errorf(`%s does not have one key that begins with AGE-SECRET-KEY-: "hyperkv backup keygen FILE" and age-keygen make such a file`, path)
+}
+
+func keyOf(identity age.Identity, recipient age.Recipient, secret string) (*Key, error) {
+	mac, err := hkdf.Key(sha256.New, []byte(secret), nil, "hyperkv backup catalog", sha256.Size)
+	return &Key{identity, recipient, mac}, err
 }
 
 // sum is what authenticates a catalog; without a key it only shows damage.
@@ -84,7 +92,7 @@ func (k *Key) seal(plain []byte) (_ []byte, err error) {
 	var stored bytes.Buffer
 	var outer io.WriteCloser = noCloser{&stored}
 	if k != nil {
-		if outer, err = age.Encrypt(&stored, k.identity.Recipient()); err != nil {
+		if outer, err = age.Encrypt(&stored, k.recipient); err != nil {
 			return nil, err
 		}
 	}

@@ -124,11 +124,7 @@ func testGoRedis(t *testing.T, c *redis.Client) {
 			t.Fatalf("reply %d is %q", i, r.Val())
 		}
 	}
-	var keys []string
-	for it := c.Scan(ctx, 0, "p:*", 100).Iterator(); it.Next(ctx); {
-		keys = append(keys, it.Val())
-	}
-	slices.Sort(keys)
+	keys := slices.Sorted(c.Scan(ctx, 0, "p:*", 100).Iterator().Vals(ctx))
 	if keys = slices.Compact(keys); len(keys) != depth {
 		t.Errorf("SCAN found %d keys of %d", len(keys), depth)
 	}

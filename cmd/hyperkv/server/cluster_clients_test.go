@@ -81,7 +81,7 @@ func testGoRedisCluster(t *testing.T, c *testkit.Cluster) {
 	var scanned atomic.Int64
 	ok(nil, client.ForEachMaster(ctx, func(ctx context.Context, node *redis.Client) error {
 		keys := node.Scan(ctx, 0, "", 5).Iterator()
-		for keys.Next(ctx) {
+		for range keys.Vals(ctx) {
 			scanned.Add(1)
 		}
 		return keys.Err()

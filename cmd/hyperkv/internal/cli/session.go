@@ -253,11 +253,11 @@ func redirectOf(reply resp.Value) *redirect {
 	if len(words) != 3 || words[0] != "MOVED" && words[0] != "ASK" {
 		return nil
 	}
-	colon := strings.LastIndexByte(words[2], ':') // an IPv6 address comes without brackets
-	if colon < 0 {
+	host, port, found := strings.CutLast(words[2], ":") // an IPv6 address comes without brackets
+	if !found {
 		return nil
 	}
-	return &redirect{ask: words[0] == "ASK", slot: words[1], host: strings.Trim(words[2][:colon], "[]"), port: words[2][colon+1:]}
+	return &redirect{ask: words[0] == "ASK", slot: words[1], host: strings.Trim(host, "[]"), port: port}
 }
 
 // exchangeWithRedirects is exchange on the node that serves the command's slot. A transaction moves to that node
