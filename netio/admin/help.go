@@ -51,6 +51,7 @@ var help = map[string]string{
 	"go_sched_latencies_seconds":                    "How long goroutines that could run have waited for a processor.",
 	"go_scavenge_cpu_seconds_total":                 "Processor time for giving memory back to the system.",
 	"go_threads":                                    "Threads that Go has made.",
+	"process_cgroup_cpu_throttled_seconds_total":    "Time for which the limit of its cgroup has kept the process from running.",
 	"process_cpu_seconds_system_total":              "Processor time of the process in the kernel.",
 	"process_cpu_seconds_total":                     "Processor time of the process.",
 	"process_cpu_seconds_user_total":                "Processor time of the process in its own code.",
