@@ -34,5 +34,6 @@ func TestAuditOfAGrowingTablePublishesNoWrongDigest(t *testing.T) {
 				}
 			}
 		}
+		s.close()
 	}
 }

@@ -16,6 +16,7 @@ func TestAuditHasNoRoomForPartitionsOfOtherShards(t *testing.T) {
 
 func TestAuditFreesItsColdKeysWhenItEnds(t *testing.T) {
 	s := newWorld(t, 1, 1, "key").sites[0]
+	defer s.close()
 	s.ask("SET", "key", "v")
 	s.each(func(b *Book) {
 		b.audit.cold = make([]coldKey, 0, 100) // as after a step that has summed all cold keys
