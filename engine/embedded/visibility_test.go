@@ -164,6 +164,24 @@ func namesNone(args []string) bool {
 	return !slices.ContainsFunc(args, func(arg string) bool { return arg != "hidden:*" && strings.Contains(arg, "hidden:") })
 }
 
+// A comparison that fails changes nothing, so a user could try one guess after another.
+func TestComparisonsNeedReadAccess(t *testing.T) {
+	c := newCache(t, "noeviction")
+	addUser(t, testkit.ConnectTo(t, "tcp", c.Addr), "writer", "%W~pin +@all")
+	writer := login(t, c.Addr, "writer")
+	guesses := []string{"DELIFEQ pin 0000"}
+	for _, comparison := range []string{"IFEQ 0000", "ifne 0000", "IFDEQ 0123456789abcdef", "IFDNE 0123456789abcdef"} {
+		guesses = append(guesses, "SET pin x "+comparison, "SET pin x EX 9 "+comparison, "DELEX pin "+comparison)
+	}
+	testkit.Must(t, writer, "SET", "pin", "4242", "NX")
+	for _, guess := range guesses {
+		if reply := testkit.Ask(t, writer, strings.Fields(guess)...); !strings.Contains(reply, "NOPERM") {
+			t.Errorf("%s answers %s", guess, reply)
+		}
+	}
+	testkit.Expect(t, writer, "(integer) 1", "DELEX", "pin")
+}
+
 func TestRandomKeyFindsAUsersOnlyKey(t *testing.T) {
 	c := newCache(t, "noeviction")
 	admin := testkit.ConnectTo(t, "tcp", c.Addr)

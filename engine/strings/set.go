@@ -201,6 +201,14 @@ const (
 	errDelExCondition resp.Error = "ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE"
 )
 
+// delexAccess is what DELEX does to its key. With a comparison the reply confirms a guess of the value.
+func delexAccess(args [][]byte) string {
+	if len(args) > 2 {
+		return "RW access delete"
+	}
+	return "RM delete"
+}
+
 // DELEX key [condition]
 //
 // Without a condition it removes a key of any type. The order in which it

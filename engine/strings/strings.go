@@ -177,7 +177,7 @@ var Family = engine.Family{Name: "string", Commands: []engine.Command{{
 	Syntax: "key1 key2 [LEN] [IDX] [MINMATCHLEN min-match-len:integer] [WITHMATCHLEN]",
 }, {
 	Name: "DELEX", Arity: -2, Run: delex,
-	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW delete variable_flags"),
+	Flags: engine.Write | engine.Fast, Keys: engine.OneKey("RW delete variable_flags"), Access: delexAccess,
 	Summary: "Deletes a key if its value or digest meets a condition.",
 	Since:   "8.4.0", Complexity: "O(1) for IFEQ/IFNE, O(N) for IFDEQ/IFDNE where N is the length of the string value.",
 	Syntax: "key condition[IFEQ ifeq-value | IFNE ifne-value | IFDEQ ifdeq-digest | IFDNE ifdne-digest]",
@@ -226,12 +226,10 @@ func writeValue(w *resp.Writer, e keyspace.Entry) error {
 	return w.Bulk(e.Bytes())
 }
 
-// setAccess is what SET does to its key: with GET it answers what was there.
+// setAccess is what SET does to its key. With GET the reply has the old value, and with a comparison the reply confirms a guess of it.
 func setAccess(args [][]byte) string {
-	for _, arg := range args[min(3, len(args)):] {
-		if resp.WordIs(arg, "GET") {
-			return "RW access update"
-		}
+	if len(args) > 3 && setReads(args) {
+		return "RW access update"
 	}
 	return "OW update"
 }
