@@ -18,10 +18,14 @@ type OS struct {
 	MakeRoom func(path string, bytes int64) bool
 }
 
+// repeatsMax bounds the repeats of one call, which then fails. Another program may take the room that was made, so one repeat is too few.
+// But a volume may also refuse a call while it has free blocks, as one without inodes does. Its reserve then refills, and never runs out.
+const repeatsMax = 256
+
 // withRoom calls change until it has not met a full disk, or no more room can be made.
 func (o OS) withRoom(path string, bytes int64, change func() error) error {
-	for {
-		if err := change(); err == nil || o.MakeRoom == nil || !diskspace.Exhausted(err) || !o.MakeRoom(path, bytes) {
+	for repeats := 0; ; repeats++ {
+		if err := change(); o.MakeRoom == nil || !diskspace.Exhausted(err) || repeats == repeatsMax || !o.MakeRoom(path, bytes) {
 			return err
 		}
 	}

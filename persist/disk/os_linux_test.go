@@ -118,3 +118,21 @@ func TestReserveOnBtrfs(t *testing.T) {
 		}
 	}
 }
+
+// A write ends with its error on a volume that refuses it however much room is made.
+func TestRoomThatDoesNotHelp(t *testing.T) {
+	asked := 0
+	f, err := disk.OS{MakeRoom: func(string, int64) bool {
+		if asked++; asked > 10_000 {
+			t.Fatal("the write is repeated without end")
+		}
+		return true
+	}}.Open("/dev/full")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if _, err := f.WriteAt([]byte("x"), 0); !errors.Is(err, syscall.ENOSPC) || asked < 2 {
+		t.Errorf("after %d requests for room: %v", asked, err)
+	}
+}
