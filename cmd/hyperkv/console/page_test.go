@@ -371,7 +371,7 @@ func pageWithPassword(t *testing.T, b *browser) {
 }
 
 func pageOfCluster(t *testing.T, b *browser) {
-	cluster := testkit.StartCluster(t, 3)
+	cluster := testkit.StartCluster(t, 3, "--cluster-election-timeout", "2s")
 	fill(t, cluster.Dial(t, 0))
 	load(t, cluster.Dial(t, 0), "web-1")
 	// Nodes of tests listen on addresses of their own in 127.0.0.0/8.
