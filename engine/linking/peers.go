@@ -170,7 +170,8 @@ func (ps *peers) configured() (sites []int) {
 	return sites
 }
 
-func recent(t time.Time) bool { return time.Since(t) < sitelink.Silence }
+// recent reads no clock for a site that does not exist: each shard asks for all 255 at each tick.
+func recent(t time.Time) bool { return !t.IsZero() && time.Since(t) < sitelink.Silence }
 
 // hear takes a beat.
 func (ps *peers) hear(from int, beat []byte) {

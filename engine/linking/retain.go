@@ -34,7 +34,7 @@ func (ps *peers) wouldRetain(site int) bool {
 // isNewcomer needs mu. A site that was known before has been removed.
 func (ps *peers) isNewcomer(site int) bool {
 	p := &ps.all[site]
-	return !p.knocked.IsZero() && recent(p.knocked) && p.alive.IsZero() && !ps.counts(site)
+	return recent(p.knocked) && p.alive.IsZero() && !ps.counts(site)
 }
 
 // withRetention returns the sites that count, and the newcomers, as a Book is to treat them.
