@@ -5,6 +5,8 @@ package stress
 import (
 	"slices"
 	"time"
+
+	"hyperkv/resp"
 )
 
 // A blocklist is one Bloom filter, which takes the application's whole share of the data at once.
@@ -20,7 +22,7 @@ func newBlocklist(l *workload) application {
 	add := func(id int) command {
 		return command{"BF.INSERT", l.key(0), "CAPACITY", itoa(int(filterBytes * 8 / bitsPerItem)), "ERROR", "1e-10", "NONSCALING", "ITEMS", itoa(id)}
 	}
-	ask := func(id int) command { return command{"BF.EXISTS", l.key(0), itoa(id)} }
+	ask := func(id int) command { return command{"BF.MEXISTS", l.key(0), itoa(id)} }
 	step := func(k *worker) error {
 		_, err := k.add(l.batch(), add)
 		time.Sleep(5 * time.Millisecond) // which keeps the filter far from its capacity
@@ -29,7 +31,7 @@ func newBlocklist(l *workload) application {
 	return application{step: step, check: filterCheck(l, ask)}
 }
 
-// filterCheck is the check of an application whose items are in Bloom filters.
+// filterCheck is the check of an application whose items are in Bloom filters. ask is a BF.MEXISTS.
 func filterCheck(l *workload, ask func(id int) command) func(*connection) error {
 	return func(c *connection) error {
 		ids, found := l.sample(checkedItemsMax), map[int]bool{}
@@ -38,7 +40,7 @@ func filterCheck(l *workload, ask func(id int) command) func(*connection) error 
 				if got.err != nil {
 					return got.err
 				}
-				found[batch[i]] = got.Int == 1
+				found[batch[i]] = !slices.ContainsFunc(got.Elems, func(v resp.Value) bool { return v.Int == 0 })
 			}
 		}
 		if l.world.has("sites") { // where a layer may be overfull, and bits outlive a flush beside those of a concurrent item
