@@ -9,7 +9,8 @@ import (
 	"hyperkv/internal/accounts"
 )
 
-// transfers keeps the transfers of whole partitions within max_memory, at a site with a storage backend. Safe for concurrent use.
+// transfers keeps the transfers of whole partitions, and long backlogs that arrive, within max_memory at a site with a storage backend.
+// Safe for concurrent use.
 //
 // A partition travels as one frame, which has several copies on its way between the backend and the socket. So:
 //

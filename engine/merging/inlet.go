@@ -22,6 +22,11 @@ type Inlet struct {
 	level int
 	// beganMillis is when the link was made. Earlier changes are its backlog.
 	beganMillis int64
+	// lagging are the partitions that have yet to catch up over this link, and backlogBytes counts the frames until all have.
+	lagging      PartitionSet
+	backlogBytes int
+	// hasLongBacklog reports whether that is more than may wait for a link. Any goroutine reads it.
+	hasLongBacklog atomic.Bool
 	// reported is up to which news of each partition it has reported.
 	reported [slot.Partitions]uint64
 	digests  map[int]peerDigest // the last of the other site
@@ -71,7 +76,7 @@ func (b *Book) NewInlet(site int, partitions PartitionSet) *Inlet {
 
 // NewInletAt makes one for some of the Book's partitions, and a site that has named a feature level. Its first Report begins the link.
 func (b *Book) NewInletAt(site, level int, partitions PartitionSet) *Inlet {
-	in := &Inlet{book: b, site: uint8(site), partitions: partitions, beganMillis: b.engine.NowMillis(), digests: map[int]peerDigest{}}
+	in := &Inlet{book: b, site: uint8(site), partitions: partitions, lagging: partitions, beganMillis: b.engine.NowMillis(), digests: map[int]peerDigest{}}
 	b.inlets, in.level = append(b.inlets, in), level
 	b.noteLevel(site, level, partitions)
 	return in
@@ -179,6 +184,7 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 		b.merging = false
 		c.EndUnit()
 	}
+	in.countBacklog(len(frame))
 	if millis > c.Clock+skewMillis {
 		b.counts.Early++
 	}
@@ -215,6 +221,7 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 		}
 		if m.kind != kindOffer && err == nil && (m.hasKeys() && !in.skips(p) || p.seen.Covers(m.seen)) {
 			b.noteCopy(in.site, p)
+			in.lagging.Remove(p.number)
 		}
 	}
 	return err

@@ -25,6 +25,18 @@ func (b *Book) backlogBytesFor(partitions PartitionSet) int {
 	return min(b.backlogBytes, max(share, linkBacklogBytesMin))
 }
 
+// countBacklog follows each frame that was taken. A long backlog arrives as fast as whole partitions do, and needs the same reserve.
+// A short one does not, so a link that was down for a moment demotes no values. Neither does one that waits for room on the disk or for
+// a copy of an unreadable value, since that may take any time.
+func (in *Inlet) countBacklog(frameBytes int) {
+	if expected := in.lagging.Without(in.behind).Without(in.refused.partitions); expected.IsEmpty() {
+		in.backlogBytes = 0
+	} else {
+		in.backlogBytes += frameBytes
+	}
+	in.hasLongBacklog.Store(in.backlogBytes > 0 && in.backlogBytes > in.book.backlogBytesFor(in.partitions))
+}
+
 const frameBytesMin, frameBytesMax, bufferBytesMax = 8 << 10, 64 << 10, 1 << 20
 
 func frameShare(maxMemory int64, partitions PartitionSet) int {

@@ -2,6 +2,7 @@ package merging
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -123,6 +124,28 @@ func TestOnlyKeysThatMayBeEvictedReserveTombstones(t *testing.T) {
 		first.each(func(b *Book) { b.shard.Publish() })
 		if set := first.engine.Shards; (set.Used() > 2*set.Bytes()) != reserves {
 			t.Errorf("under %s, %d bytes count for data of %d", policy, set.Used(), set.Bytes())
+		}
+		w.close()
+	}
+}
+
+// The reserve that goes with Inlet.Transfers is not held for a short backlog, nor after a long one.
+func TestOnlyALongBacklogCountsAsATransfer(t *testing.T) {
+	for valueBytes, want := range map[int]bool{100: false, 10_000: true} {
+		w, first, second := newWideWorld(t)
+		first.setKeys(0, 3000, valueBytes)
+		second.tick()
+		transfers := func() bool {
+			return slices.ContainsFunc(w.connect(first, second), func(l *link) bool { return l.inlet.Transfers() })
+		}
+		counted := false
+		for range 2000 { // a frame for each link
+			w.carry(first, second, stepReport|stepHear)
+			w.carry(first, second, stepGather|stepTake)
+			counted = counted || transfers()
+		}
+		if keys := second.ask("DBSIZE"); counted != want || transfers() || keys != first.ask("DBSIZE") {
+			t.Errorf("values of %d bytes: counted %v, at the end %v, with %s keys", valueBytes, counted, transfers(), keys)
 		}
 		w.close()
 	}

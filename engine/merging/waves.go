@@ -63,5 +63,5 @@ func (w *waves) trim(s *search, r *roll, bytesMax int) {
 // goroutine that calls Gather.
 func (o *Outlet) Transfers() bool { return o.transfers }
 
-// Transfers reports whether whole partitions are awaited. Safe for concurrent use.
-func (in *Inlet) Transfers() bool { return in.awaitedCount.Load() > 0 }
+// Transfers reports whether whole partitions are awaited, or the rest of a long backlog. Safe for concurrent use.
+func (in *Inlet) Transfers() bool { return in.awaitedCount.Load() > 0 || in.hasLongBacklog.Load() }

@@ -135,3 +135,39 @@ func TestSiteTransferStaysWithinLimit(t *testing.T) {
 		})
 	}
 }
+
+// A site that was cut off receives four times max_memory as single changes.
+func TestSiteBacklogStaysWithinLimit(t *testing.T) {
+	testkit.Slow(t)
+	const limit, keys, valueBytes = 64 << 20, 1000, 256 << 10
+	noise := make([]byte, 1<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+	for _, backend := range []string{"lmdb", "rocksdb"} {
+		t.Run(backend, func(t *testing.T) {
+			if backend == "rocksdb" {
+				needRocksDB(t)
+			} else {
+				needLMDB(t)
+			}
+			ports := [2]int{testkit.FreePort(t), testkit.FreePort(t)}
+			site := func(i, maxMemory int) process {
+				return launch(t, backend, quickDir(t), "--site-id", strconv.Itoa(1+i), "--site-port", strconv.Itoa(ports[i]), "--worker-threads", "4",
+					"--site-peers", fmt.Sprint(2-i, "=127.0.0.1:", ports[1-i]), "--max-memory", strconv.Itoa(maxMemory))
+			}
+			sender, receiver := site(0, 16*limit), site(1, limit)
+			sender.do("CRDT.PAUSE 2")
+			testkit.Load(t, sender.Conn, keys, func(i int) []string {
+				return []string{"SET", strconv.Itoa(i), string(noise[rand.N(len(noise)-valueBytes):][:valueBytes])}
+			})
+			peak := watchProcess(t, receiver.Process)
+			sender.do("CRDT.RESUME 2")
+			sender.awaitSettled()
+			share := float64(peak()) / limit
+			if t.Logf("the receiver has taken %.2f times max_memory", share); share > 1.1 {
+				t.Error("the receiver has exceeded 1.1 times max_memory")
+			}
+			receiver.awaitFact("crdt_transfers_total", 0)
+			receiver.expect("CRDT.DIGEST", sender.ask("CRDT.DIGEST"))
+		})
+	}
+}
