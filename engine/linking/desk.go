@@ -13,6 +13,8 @@ import (
 	"hyperkv/cluster/sitelink"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/backoff"
+	"hyperkv/internal/clock"
+	"hyperkv/internal/processors"
 	"hyperkv/shard"
 )
 
@@ -123,25 +125,27 @@ func (d *Desk) steps(until time.Time, step func(*merging.Book) (more bool)) (mor
 }
 
 const (
+	// Desks and links tick at the process's common beat: see clock.UntilBeat.
 	tickEvery = 100 * time.Millisecond
 	// A horizon advances every so many ticks.
 	advanceTicks = 10
 	// Of each tick, sweeping takes up to sweepTime, and the audit up to auditTime.
 	sweepTime = tickEvery
 	auditTime = tickEvery / 100
-	// An audit of what has not changed is repeated after auditRestTimes as long as it took, and at most once a second.
+	// An audit of what has not changed is repeated after auditRestTimes as long as it took, and at most once a second. That is for
+	// each processor, so the rest is longer where shards share one.
 	auditRestTimes = 1000
 )
 
 // keep does what is due by the clock.
 func (d *Desk) keep() {
-	var a auditor
+	a := auditor{restTimes: auditRestTimes * time.Duration(max(len(d.shard.Set().Shards)/processors.Count(), 1))}
 	for ticks := 0; ; ticks++ {
 		peers := d.site.peers.current()
 		for _, p := range peers {
 			d.seek(p.Site)
 		}
-		if !pause(d.ctx, tickEvery) {
+		if !pause(d.ctx, clock.UntilBeat()) {
 			return
 		}
 		backlog, configured := int(d.site.engine.Params.Int("site_backlog")), d.site.peers.configured()
@@ -169,6 +173,7 @@ func (d *Desk) keep() {
 
 // An auditor paces the walks of an audit.
 type auditor struct {
+	restTimes      time.Duration
 	stale, walking bool
 	began          time.Time
 	took           time.Duration
@@ -177,7 +182,7 @@ type auditor struct {
 }
 
 func (a *auditor) tick(d *Desk) {
-	if since := time.Since(a.began); !a.walking && since > time.Second && (a.stale || since > auditRestTimes*a.took) {
+	if since := time.Since(a.began); !a.walking && since > time.Second && (a.stale || since > a.restTimes*a.took) {
 		a.walking, a.began, a.took = true, time.Now(), 0
 	}
 	if a.debt = max(a.debt-auditTime, 0); a.debt > 0 || !a.walking {

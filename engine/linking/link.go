@@ -12,6 +12,7 @@ import (
 
 	"hyperkv/cluster/sitelink"
 	"hyperkv/engine/merging"
+	"hyperkv/internal/clock"
 )
 
 // A link is a connection between a desk and one at another site. Who has made it sends a merging.PartitionSet, and is
@@ -276,7 +277,7 @@ func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
 
 func (l *link) report(in *merging.Inlet) error {
 	var frame []byte
-	for more := true; more || pause(l.ctx, tickEvery); runtime.Gosched() {
+	for more := true; more || pause(l.ctx, clock.UntilBeat()); runtime.Gosched() {
 		asked := time.Now()
 		var refusal error
 		err := l.desk.do(func(*merging.Book) {
