@@ -26,6 +26,8 @@ import (
 //  5. The commit log, which only saves syncs, gets an eighth of the free space, and none that is not spare.
 //  6. A replica cannot refuse growth. It gives up an AOF that goes on growing although no rewrite fits, and so keeps
 //     the free space for a snapshot of fewer data.
+//  7. A rewrite leaves the last part of the reserve to the AOF, so with less than that none fits, however much is deleted. A snapshot
+//     that needs at most half of the free space then takes the place of the whole AOF: see supersedeLog.
 //
 // Writers wait only for a rewrite that can help: not for a snapshot that cannot fit, after rewriteTriesMax rewrites in a row that failed or
 // made no room, or for a rewrite that itself waits for a replica's snapshot, whose reader may take any time. If the reserve
@@ -46,6 +48,8 @@ type logBudget struct {
 	cutting atomic.Bool
 	// overdrawn is the journal that has grown by half a reserve since a rewrite has last fitted; nil as a rule.
 	overdrawn atomic.Pointer[journal.Journal]
+	// cornered is the condition of step 7.
+	cornered atomic.Bool
 	// warned says that the server log has told of waiting writers. retry paces the rewrites of a short volume for which nobody waits.
 	// unfitBytes is the size of the AOF since which no rewrite fits, or 0. Owned by Data.review.
 	warned     bool
@@ -92,6 +96,8 @@ type logRoom struct {
 	flushBytes, flushHoldBytes int64
 	// fits says that the rewrite has a chance, and needsOlder that the older snapshots have to go first.
 	fits, needsOlder bool
+	// cornered says that no rewrite fits, but a snapshot does while nothing else is written.
+	cornered bool
 }
 
 // until is how much the AOF may grow until only so many margins are left. It is negative beyond that size.
@@ -197,6 +203,7 @@ func (d *Data) measureRoom(j *journal.Journal, logBytes int64) logRoom {
 		r.flushBytes, r.flushHoldBytes = limit-unflushedBytes, 2*limit-unflushedBytes
 	}
 	r.fits, r.needsOlder = d.checkpointed() || b.BulkBytes() >= likely-olderBytes, olderBytes > 0 && b.SpareBytes() < most
+	r.cornered = !r.fits && likely <= b.FreeBytes/2 && r.gainBytes >= r.gainBytesMin
 	return r
 }
 
@@ -218,6 +225,8 @@ func (d *Data) freeBytes() int64 {
 func (d *Data) drawReserve(path string, bytes int64) (drawn bool) {
 	if d.isInJournal(path) {
 		drawn = !journal.IsOptional(filepath.Base(path)) && d.logAccount().Draw(bytes)
+	} else if d.budget.cornered.Load() {
+		drawn = d.rewriteAccount().Draw(bytes)
 	} else if !d.checkpointed() {
 		likely, _ := d.rewriteBytes(0)
 		if w := d.budget.writer.Load(); w != nil {
@@ -352,6 +361,7 @@ func (d *Data) reviewBudget(refused bool) {
 		if d.claim.Taken() && !d.checkpointed() {
 			d.rewriteAccount().Review(diskspace.Log, d.use(0, b.newestBytes()))
 		}
+		b.cornered.Store(false)
 		d.engine.RationWrites(unlimitedBytes)
 		d.setLevel(level)
 		b.allowanceBytes.Store(unlimitedBytes)
@@ -361,6 +371,7 @@ func (d *Data) reviewBudget(refused bool) {
 	j.BoundCommitLog(r.freeBytes / marginParts)
 	j.BarCommitLog(r.spareBytes)
 	b.reviewOverdraft(j, r)
+	b.cornered.Store(r.cornered && r.short())
 	allowanceBytes := int64(unlimitedBytes)
 	if !refused {
 		allowanceBytes = d.reviewRewrite(j, r, state.Running)

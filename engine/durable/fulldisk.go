@@ -140,11 +140,11 @@ func (d *Data) logFailure() error {
 	return d.unkept.get()
 }
 
-// logDeadEnd is logFailure, and also an error for a journal on a spent volume, which has no room to begin the segments of a rewrite.
+// logDeadEnd is logFailure, and also an error for a journal on a spent or cornered volume, which has no room for a rewrite.
 // A backend on that volume could not take a checkpoint either, so its journal stays.
 func (d *Data) logDeadEnd() error {
 	err := d.logFailure()
-	if err == nil && d.engine.DiskLevel() == diskspace.Spent && (!d.checkpointed() || d.logAccount() != d.rewriteAccount()) {
+	if err == nil && (d.engine.DiskLevel() == diskspace.Spent || d.budget.cornered.Load()) && (!d.checkpointed() || d.logAccount() != d.rewriteAccount()) {
 		return errSpent
 	}
 	return err

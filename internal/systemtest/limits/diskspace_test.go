@@ -174,6 +174,33 @@ func TestFlushMakesRoomBesideAnotherProgram(t *testing.T) {
 	}
 }
 
+// A server that starts on a full volume has less than the part of the reserve which a rewrite leaves to the AOF.
+func TestDeletionsMakeRoomWithoutAReserve(t *testing.T) {
+	const pages, freeBytes = 200, 300 << 10
+	c, disk := newCell(t, inMemory, 8), systemtest.SmallDisk(t, "128m")
+	c.dir = filepath.Join(disk, "data")
+	c.start("--aof-fsync-policy", "always")
+	for number := range pages {
+		testkit.Must(t, c.conn, "SET", pageKey(number), page(number))
+	}
+	c.server.Kill()
+	spared := filepath.Join(disk, "spared")
+	if err := os.WriteFile(spared, make([]byte, freeBytes), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	fill(t, disk)
+	if err := os.Remove(spared); err != nil {
+		t.Fatal(err)
+	}
+	c.restart()
+	testkit.AwaitReply(t, c.conn, noSpace, "SET", "refused", "1")
+	deletePages(t, c.conn, 1, pages)
+	testkit.AwaitReply(t, c.conn, "OK", "SET", pageKey(1), page(1))
+	c.killAndRestart()
+	hasPages(t, c.conn, 0, 2)
+	testkit.Expect(t, c.conn, "(integer) 0", "EXISTS", pageKey(2))
+}
+
 // A replica and a node refuse nothing, because the writes are decided elsewhere. They fall behind on disk, and catch up.
 func TestACopyOutlivesItsFullDisk(t *testing.T) {
 	const pages = 400
