@@ -179,10 +179,11 @@ func TestDeletionsMakeRoomWithoutAReserve(t *testing.T) {
 	const pages, freeBytes = 200, 300 << 10
 	c, disk := newCell(t, inMemory, 8), systemtest.SmallDisk(t, "128m")
 	c.dir = filepath.Join(disk, "data")
-	c.start("--aof-fsync-policy", "always")
+	c.start()
 	for number := range pages {
 		testkit.Must(t, c.conn, "SET", pageKey(number), page(number))
 	}
+	c.killAndRestart() // a start frees spare segments, and the next one finds none
 	c.server.Kill()
 	spared := filepath.Join(disk, "spared")
 	if err := os.WriteFile(spared, make([]byte, freeBytes), 0o600); err != nil {
@@ -196,6 +197,7 @@ func TestDeletionsMakeRoomWithoutAReserve(t *testing.T) {
 	testkit.AwaitReply(t, c.conn, noSpace, "SET", "refused", "1")
 	deletePages(t, c.conn, 1, pages)
 	testkit.AwaitReply(t, c.conn, "OK", "SET", pageKey(1), page(1))
+	systemtest.Contains(t, c.server.Log(), "a snapshot has replaced the AOF")
 	c.killAndRestart()
 	hasPages(t, c.conn, 0, 2)
 	testkit.Expect(t, c.conn, "(integer) 0", "EXISTS", pageKey(2))
