@@ -225,7 +225,7 @@ func (d *Data) freeBytes() int64 {
 func (d *Data) drawReserve(path string, bytes int64) (drawn bool) {
 	if d.isInJournal(path) {
 		drawn = !journal.IsOptional(filepath.Base(path)) && d.logAccount().Draw(bytes)
-	} else if d.budget.cornered.Load() {
+	} else if d.budget.cornered.Load() && d.unkept.get() != nil { // the snapshot of step 7, beside which nothing is logged
 		drawn = d.rewriteAccount().Draw(bytes)
 	} else if !d.checkpointed() {
 		likely, _ := d.rewriteBytes(0)

@@ -6,7 +6,7 @@ import "testing"
 
 // mendedStories show faults that must not return. The flag -mended plays them.
 var mendedStories = []string{
-	// A volume that 0.6.0 had filled got no rewrite, however much was deleted.
+	// A volume that was full at the start got no rewrite, however much was deleted.
 	"seed=795872 max_memory=192MiB shards=8 disk=tight apps=orders value=1MiB fill=400% events=kill@3:5-9,upgrade@3:7-12 then=refill",
 	// A snapshot held copies of all leaves in memory of the paged values.
 	"seed=532460 max_memory=320MiB backend=lmdb policy=allkeys-lrm full=evict shards=8 apps=carts value=1MiB fill=400% when=in-snapshot events=snapshot@2:6-7",
