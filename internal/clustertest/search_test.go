@@ -331,7 +331,7 @@ func TestCursorOfAClusterReadsMoreThanQueriesMayHold(t *testing.T) {
 func TestRestartedNodeBuildsItsIndexesBeforeItLeads(t *testing.T) {
 	tell(t, "", func(s story) {
 		var body strings.Builder
-		for i := range 6000 {
+		for i := range testkit.Size(6000, 400) { // the race detector makes a new word cost some 30 µs, in each index of each copy
 			fmt.Fprint(&body, "w", i, " ")
 		}
 		x := s.client(a)
