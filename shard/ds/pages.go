@@ -151,6 +151,7 @@ func (p *pageSource) alloc(n uintptr, d density) uintptr {
 // tryAlloc is alloc for one who can do without.
 func (p *pageSource) tryAlloc(n uintptr, d density) (addr uintptr, ok bool) {
 	run := runBytes(n)
+	p.giveBackFor(run)
 	if n > runBytesMax {
 		if addr, ok = p.mapRun(run); ok {
 			p.mapped.Add(int64(run))
@@ -331,6 +332,24 @@ func (p *pageSource) giveBack() {
 		p.mu.Unlock()
 		p.releaseNow(r)
 		runtime.Gosched() // an event loop may be waiting for the processor
+	}
+}
+
+// giveBackFor gives back as many bytes as are about to be taken, if so many wait. Among many busy goroutines giveBack gets too few
+// turns, and freed memory would pile up. A run that takes far longer than the caller's own stays.
+func (p *pageSource) giveBackFor(bytes uintptr) {
+	for given := uintptr(0); given < bytes; {
+		p.mu.Lock()
+		last := len(p.leaving) - 1
+		if last < 0 || p.leaving[last].bytes > max(2*bytes, runBytesMax) {
+			p.mu.Unlock()
+			return
+		}
+		r := p.leaving[last]
+		p.leaving = p.leaving[:last]
+		p.mu.Unlock()
+		p.releaseNow(r)
+		given += r.bytes
 	}
 }
 

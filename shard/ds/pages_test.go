@@ -65,3 +65,17 @@ func TestHalfEmptyRunsLieInNoHugePage(t *testing.T) {
 		t.Errorf("in a huge page: a half empty run %v, a full one %v", inHugePage(&a, halfEmpty), inHugePage(&a, full))
 	}
 }
+
+// The source takes giveBack to be running, which here never gets a turn.
+func TestFreedRunsDoNotPileUpBehindNewOnes(t *testing.T) {
+	for _, bytes := range []uintptr{1 << 20, 2 * runBytesMax} {
+		p := pageSource{giving: true}
+		for range 100 {
+			p.release(p.alloc(bytes, sparse), bytes)
+		}
+		if mapped := p.mapped.Load(); mapped > 2*int64(bytes) {
+			t.Errorf("%d bytes are mapped for runs of %d", mapped, bytes)
+		}
+		p.giveBack()
+	}
+}
