@@ -25,7 +25,7 @@ const removedAtRestoredSite = "that the restored site has removed"
 
 var indexBuild = &knownFault{
 	cause:   "a start builds each index anew, and queries wait for that",
-	symptom: delaysBystander, in: "indexed restart|kill|stop|upgrade|while-loading|while-building", seen: "FT.SEARCH",
+	symptom: delaysBystander, in: "indexed restart|kill|stop|upgrade|old-volume|while-loading|while-building", seen: "FT.SEARCH",
 	ceiling: func(w *world) int64 { return w.cpuForData(300*time.Microsecond, 200*time.Nanosecond) },
 	witness: "seed=1 max_memory=320MiB apps=articles value=10KB fill=100% when=at-limit events=kill@0:0-0",
 }

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"hyperkv/internal/diskspace"
 )
 
 // The events here are an operator's tasks, as the manual describes them. Other events may make a task fail, which breaks no law.
@@ -83,7 +85,15 @@ func upgrade(w *world, s *server) func() {
 	if !s.isRedis {
 		s.program = *binary
 	}
-	return stop(w, s)
+	start := stop(w, s)
+	return func() {
+		// The last release holds no reserve. If it has taken the last byte, nothing can log a deletion.
+		if w.has("tight") && diskspace.Free(s.disk) < mib {
+			w.history.Println("the volume is enlarged by 2 MiB")
+			w.must(exec.Command("mount", "-o", "remount,size="+itoa(tightDiskBytes+2*mib), s.disk).Run())
+		}
+		start()
+	}
 }
 
 func (w *world) announcePeers() {
