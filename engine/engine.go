@@ -133,6 +133,8 @@ type Engine struct {
 	Cutting sync.Mutex
 	// SpoolDir is where a snapshot may have a temporary file. It is nil for a server that keeps nothing on disk.
 	SpoolDir atomic.Pointer[string]
+	// IsSiteCopy says that the dataset came from an active-active site, without the CRDT metadata: see rdb.AuxSiteCopy.
+	IsSiteCopy atomic.Bool
 
 	// Deprecated: OneProcessor has no effect. Loops prefetch on any number of processors.
 	OneProcessor atomic.Bool

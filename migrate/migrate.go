@@ -43,6 +43,9 @@ func (s RDB) copyFrom(ctx context.Context, src io.Reader, t Target) error {
 
 func copyFile(ctx context.Context, f *rdb.File, t Target) error {
 	f.Function, f.Index = t.Library, IndexTaker(t)
+	if out, isFile := t.(*RDBFile); isFile {
+		f.SiteCopy = func() { out.file.Aux(rdb.AuxSiteCopy, "yes") }
+	}
 	for ctx.Err() == nil {
 		k, err := f.Next()
 		if err != nil {

@@ -44,6 +44,8 @@ type Scribe interface {
 	Close()
 	// Covers says that it writes down what happens to a key, as it does but for slots on their way.
 	Covers(key []byte) bool
+	// AwaitsCopy says that the site began empty, and that another which it reaches may be about to send it a key.
+	AwaitsCopy(key []byte) bool
 	// Site is the number of the site.
 	Site() int
 }
@@ -144,6 +146,17 @@ func (c *Call) ExchangeRefusal(key []byte, members int) error {
 		return nil
 	}
 	return resp.Error("OOM sites need up to " + quantity.Bytes(needed) + " to exchange a value of this size, which is more than half of max_memory")
+}
+
+const errAwaitsCopy resp.Error = "LOADING the site awaits its first copy of the data, and cannot tell yet whether the key exists"
+
+// AbsenceRefusal returns the reply to a client that writes on the condition that a key or member is absent, nil if the site can tell.
+// Such a write would otherwise replace the value at all sites.
+func (c *Call) AbsenceRefusal(key []byte) error {
+	if scribe := c.ScribeOf(key); scribe != nil && c.IsRefusable() && scribe.AwaitsCopy(key) {
+		return errAwaitsCopy
+	}
+	return nil
 }
 
 // Site is the number of the site that makes the command's changes of a key; 0 if there is none, or if they were

@@ -17,6 +17,7 @@ func (partialScribe) Before(Deed, int, []byte, uint64, keyspace.Entry) object.Me
 }
 func (partialScribe) Increments()               {}
 func (partialScribe) Again(int, []byte, []byte) {}
+func (partialScribe) AwaitsCopy([]byte) bool    { return false }
 func (partialScribe) Close()                    {}
 func (partialScribe) Site() int                 { return 1 }
 func (p partialScribe) Covers(key []byte) bool  { return !bytes.HasPrefix(key, []byte(p.uncovered)) }

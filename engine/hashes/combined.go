@@ -113,6 +113,9 @@ func repeatsValues(c *shard.Call, h *hash, fields [][]byte) bool {
 // HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]
 func hsetex(c *shard.Call) error {
 	s, err := parseSetting(c, c.Args[2:])
+	if err == nil && s.IfNew {
+		err = c.AbsenceRefusal(c.Key())
+	}
 	if err != nil {
 		return err
 	}

@@ -158,6 +158,9 @@ func setAll(c *shard.Call, name string) (created int64, err error) {
 // HSETNX key field value
 func hsetnx(c *shard.Call) error {
 	key, field, value := c.Key(), c.Args[2], c.Args[3]
+	if err := c.AbsenceRefusal(key); err != nil {
+		return err
+	}
 	h, err := openForWrite(c, pairsChanged)
 	if err != nil {
 		return err

@@ -42,6 +42,7 @@ type Loaded struct {
 func Load(ctx context.Context, e *engine.Engine, f *rdb.File, o LoadOptions) (Loaded, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
+	f.SiteCopy = func() { e.IsSiteCopy.Store(true) }
 	l := &loading{e: e, o: o, now: e.NowMillis(), databases: int(e.Params.Int("databases"))}
 	var wg sync.WaitGroup
 	for _, s := range e.Shards.Shards {

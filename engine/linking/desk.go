@@ -57,7 +57,7 @@ type deskPeer struct {
 func (s *Site) Begin(sh *shard.Shard, partitions merging.PartitionSet, commit func(context.Context) error) (*Desk, error) {
 	d := &Desk{site: s, shard: sh, partitions: partitions, commit: commit, peers: map[int]*deskPeer{}}
 	var err error
-	options := merging.Options{Site: s.links.Site, Has: d.partitions.Has, Random: rand.Uint64(), Log: s.log, Baselines: &s.baselines}
+	options := merging.Options{Site: s.links.Site, Has: d.partitions.Has, Random: rand.Uint64(), Log: s.log}
 	if d.book, err = merging.Open(s.engine, sh, options); err != nil {
 		return nil, fmt.Errorf("open the ledger of shard %d: %w", sh.Index, err)
 	}
@@ -154,8 +154,7 @@ func (d *Desk) keep() {
 			b.SetPeers(configured)
 			d.site.peers.shareLevels(b, configured)
 			if b.Tick(backlog); ticks%advanceTicks == 0 {
-				d.site.peers.lacksMemory.Store(!d.site.affordsRetention())
-				b.Advance(d.site.peers.withRetention(peers))
+				b.Advance(peers)
 			}
 			d.publish(b, peers, configured)
 			a.stale, reissues = !b.Audited(), b.Reissue()

@@ -307,7 +307,6 @@ func (s *Site) serve(conn *sitelink.Conn) {
 	}
 	addresses, reach, err := s.peers.reach(conn.Site)
 	if err != nil {
-		s.peers.knock(conn.Site)
 		_, _ = conn.Send(append(none[:], err.Error()...))
 		return
 	}

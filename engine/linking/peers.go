@@ -25,9 +25,9 @@ type peers struct {
 	params *config.Params
 	log    *slog.Logger
 
-	// ledgerBytes is how much memory settling would free. lacksMemory says that the site cannot afford to retain dots.
-	ledgerBytes          atomic.Int64
-	isCache, lacksMemory atomic.Bool
+	// ledgerBytes is about how much memory the collection of tombstones would free.
+	ledgerBytes atomic.Int64
+	isCache     atomic.Bool
 
 	mu      sync.Mutex // guards what follows, and the same in each peer
 	setting string     // site_peers, as all has it
@@ -46,12 +46,11 @@ type peer struct {
 	// heard is when something has last come from it, and alive when that was, or it was last said to be heard or to
 	// exist by another site, as named is.
 	heard, alive, named time.Time
-	leftBehind          bool
+	// relayed is when another site has last said that it hears it.
+	relayed    time.Time
+	leftBehind bool
 	// crowdedOut is the value of alive when the peer was last left behind to make room in a cache.
 	crowdedOut time.Time
-	// knocked is when it was last refused a link, and retainsFor are the sites for which it would retain dots.
-	knocked    time.Time
-	retainsFor []byte
 	identity   identity
 	// trouble is why it is not connected. troubleStands is until when only the same cause, or a link, replaces that.
 	trouble       string
@@ -132,7 +131,7 @@ func (s *Site) Pause(site int, paused bool) error {
 
 // A beat is two bytes for each site that its sender names: the number, and whether it is heard. Before them stand 0 and the
 // sender's feature level, which releases without levels take for a site that does not count. In the same way, 0 and a number
-// name a site for which the sender would retain dots. Each site is named again with twice its feature level,
+// ask 0.6.0 to keep its dots if it leaves that site behind. Each site is named again with twice its feature level,
 // which earlier releases read as unheard.
 func (ps *peers) beat(level int) (beat []byte) {
 	defer ps.lock()()
@@ -144,7 +143,7 @@ func (ps *peers) beat(level int) (beat []byte) {
 			}
 			beat = append(beat, byte(site), byte(2*p.level.Load()))
 		}
-		if ps.wouldRetain(site) {
+		if ps.counts(site) {
 			beat = append(beat, 0, byte(site))
 		}
 	}
@@ -178,14 +177,14 @@ func (ps *peers) hear(from int, beat []byte) {
 	defer ps.lock()()
 	now := time.Now()
 	sender := &ps.all[from]
-	sender.heard, sender.alive, sender.retainsFor = now, now, sender.retainsFor[:0]
-	for isFirst := true; len(beat) >= 2; isFirst, beat = false, beat[2:] {
-		if beat[0] == 0 && !isFirst {
-			sender.retainsFor = append(sender.retainsFor, beat[1])
-		}
+	sender.heard, sender.alive = now, now
+	for ; len(beat) >= 2; beat = beat[2:] {
 		p := &ps.all[beat[0]]
 		if beat[1] == 1 || p.alive.IsZero() {
 			p.alive = now
+		}
+		if beat[1] == 1 {
+			p.relayed = now
 		}
 		if beat[1] > 1 {
 			p.level.Store(int32(beat[1] / 2))
@@ -235,6 +234,7 @@ func (ps *peers) current() (all []merging.Peer) {
 			p.crowdedOut = p.alive
 		}
 		all[i].LeftBehind = mayLeave && (overdue || p.crowdedOut.Equal(p.alive))
+		all[i].IsRelayed = recent(p.relayed) && !recent(p.heard)
 		switch {
 		case !all[i].LeftBehind || p.leftBehind:
 		case overdue:

@@ -67,6 +67,7 @@ func (d *Desk) beginStages(configured []int) {
 
 // reviewStage needs the turn and mu.
 func (d *Desk) reviewStage(configured []int) {
+	defer func() { d.book.ExpectCopy(d.unready != nil) }()
 	if d.unready = nil; d.stage == established {
 		return
 	}

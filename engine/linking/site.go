@@ -30,7 +30,6 @@ type Site struct {
 	listeners []net.Listener
 	peers     peers
 	transfers transfers
-	baselines merging.BaselineBudget
 	// isNode says that the server is a node of a cluster. hasStarted says that a desk has left the stage starting, and
 	// wasReady that Ready has returned nil, as it does on a node that leads nothing.
 	isNode               bool

@@ -25,7 +25,7 @@ func (s *Site) Status() engine.SiteStatus {
 		fact("partitions", "Partitions that this server leads.", partitions),
 		fact("partitions_unsettled", "Those of them with changes that are not settled.", sum.Unsettled),
 		fact("partitions_awaited", "Those that have to be copied whole from another site.", sum.Awaited),
-		fact("ledger_keys", "Entries of the ledger that wait to be settled, of up to two for a key.", sum.Keys),
+		fact("ledger_keys", "At most how many entries of the ledger wait for a collection of tombstones, of up to two for a key.", sum.Keys),
 		fact("ledger_bytes", "Memory of the ledger.", sum.Bytes),
 		fact("conflicts_total", "Writes to one string or member that had not seen each other.", sum.Conflicts),
 		fact("type_conflicts_total", "Keys that sites had given different types.", sum.TypeConflicts),
@@ -33,7 +33,7 @@ func (s *Site) Status() engine.SiteStatus {
 		fact("transfers_total", "Partitions that were taken whole.", sum.Transfers),
 		fact("divergences_total", "Partitions that differed from those of a site which had seen the same changes.", sum.Divergences),
 		fact("refusals_total", "Changes of other sites that could not be made here.", sum.Failures),
-		fact("ledger_keys_retained", "Further entries of the ledger, of live keys, that are kept for sites which are left behind or about to be added.", sum.Retained),
+		fact("ledger_keys_retained", "Live strings, members and TTLs whose writers and times the ledger had at the last collection.", sum.Retained),
 	}}
 	for _, p := range s.peers.current() {
 		status.Peers = append(status.Peers, s.peerStatus(p.Site, desks, partitions))

@@ -209,7 +209,7 @@ func (k *key) sumMembers(sum uint64, t object.Type) uint64 {
 	return mix(sum, members)
 }
 
-// compare finds partitions that differ from those of the other site. The site with the higher number takes them whole.
+// compare finds partitions that differ from those of the other site. Both sites take them whole: see key.heal.
 func (in *Inlet) compare() {
 	b := in.book
 	for number, theirs := range in.digests {
@@ -228,9 +228,24 @@ func (in *Inlet) compare() {
 		}
 		b.counts.Divergences++
 		b.log.Error("a partition differs from that of another site which has seen the same changes", "partition", number, "site", in.site)
-		if b.site > in.site && p.awaited == nil {
+		if p.awaited == nil {
 			in.healing.Add(number)
 			in.miss(p)
 		}
 	}
+}
+
+// heal begins the merge of a key in a partition that has differed, and reports whether that is all. The site with the lower number wins:
+// it only makes its data show what its own ledger says. But a key that it lacks is sent to it again, because nobody knows whether
+// the key is lost there or has stayed here, and to keep it does less harm.
+func (k *key) heal(in *keyMessage, x *meeting) (isDone bool) {
+	if x.keepsOwn {
+		return typeOf(k.entry()) == object.JSON || in.root() != nil
+	}
+	if in.showsValue() || !k.entry().Exists() || !k.isWithin(x.Theirs) || !in.within(x.Mine) {
+		return false
+	}
+	k.log.Error("a key that another site lacks is sent to it", "database", k.database, "key", shortName(k.name))
+	k.rewrite()
+	return true
 }

@@ -46,6 +46,7 @@ func (k *key) applyDirectly(in *keyMessage, x *meeting) bool {
 	h.Text.Writes = append(h.Text.Writes[:0], ledger.Write{Dot: write.Dot, State: ledger.Shown})
 	h.Deadline.Writes = append(h.Deadline.Writes[:0], ledger.Write{Dot: write.Dot, Deadline: deadline})
 	k.put(tableOf(k.database, headsTable), h.Store(k.buffer[:0]))
+	k.sweeps.written++
 	k.announce(nil, write.Dot, nil, false)
 	k.changes = k.changes[:0]
 	k.show(&text, was, object.String, false, deadline)

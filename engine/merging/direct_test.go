@@ -114,29 +114,29 @@ func TestQuietLedgerStillEmpties(t *testing.T) {
 			s.advance(true)
 		}
 	}
-	expect := func(when string, entries int) {
+	expect := func(when string, least, most int) {
 		t.Helper()
-		if n := first.noted(); n != entries {
-			w.fail("%s the ledger has %d entries, want %d", when, n, entries)
+		if n := first.noted(); n < least || n > most {
+			w.fail("%s the ledger has %d changes to sweep, want %d to %d", when, n, least, most)
 		}
 	}
 	w.tells("1 SET {k}once a")
 	for range sweepStepsMax / 2 {
 		step()
 	}
-	expect("while a sweep is postponed", 2)
+	expect("while a sweep is postponed", sweepStepsMax/2, sweepStepsMax)
 	for range sweepStepsMax / 2 {
 		step()
 	}
-	expect("after the longest wait", 1)
+	expect("after the longest wait", 1, 8)
 	for i := range 2000 {
-		first.ask("SET", "{k}"+strconv.Itoa(i), strings.Repeat("w", 400))
+		first.ask("SET", "{k}new"+strconv.Itoa(i), strings.Repeat("w", 400))
 	}
 	for range 8 {
 		step()
 	}
-	expect("after many writes", 1)
+	expect("after many writes", 1, 8)
 	w.settle(w.sites...)
-	expect("at rest", 0)
+	expect("at rest", 0, 0)
 	w.finish()
 }

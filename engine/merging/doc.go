@@ -7,7 +7,7 @@
 //	Outlet.Gather ─► those places as they are now ═══► Inlet.Take             outlet.go, inlet.go
 //	                     join with the ledger ─► ordinary commands            merge.go, show.go
 //	                     deadlines that meet later writes are lifted          expiry.go
-//	Outlet.Hear ◄═══ Inlet.Report: what it has seen ─► Book.Advance ─► Sweep  settle.go
+//	Outlet.Hear ◄═══ Inlet.Report: what it has seen ─► Book.Advance ─► Sweep  settle.go, sweep.go
 //	Book.Audit ─► digests ─► a difference at equal vectors is healed          audit.go
 //	Needs of both ends ─► values are read from disk without the turn          fetch.go
 //
@@ -15,8 +15,8 @@
 // method returns for another site may leave once all that the shard has done so far is committed.
 //
 // Start with Book in book.go, then key.go, which reads data and ledger. Package ledger has the rules. notes.go and
-// record.go say what a command leaves in the ledger, and settle.go and shard/ledger/horizon.go when that is
-// garbage-collected.
+// record.go say what a command leaves in the ledger, and sweep.go and shard/ledger/horizon.go when tombstones are
+// garbage-collected. A live value keeps its dot.
 //
 // # The ledger is keys too
 //
@@ -31,12 +31,12 @@
 // Each link has a dirty set, the roll, of the keys and members that have changed. A message has everything that its
 // receiver lacks of one partition. So there is no backlog to run out of, no message waits for another, a hot key is
 // sent once per batch, and any site can pass on what it has of a third site. The price is a tombstone for each removal
-// until the removal is causally stable ("settled"). A collection that is removed as a whole leaves one tombstone.
+// until the removal is causally stable. A collection that is removed as a whole leaves one tombstone.
 // In a cache, a key that was never sent leaves none (unsent.go), and a backlog evicts little (catchup.go).
 //
 // Nothing of a link is stored: a new link searches the ledger for what the other site has not seen. A site that lacks
-// settled changes, as a new site does, is sent whole partitions (inlet.go), and finds out which of their values its own
-// changes had seen (rejoin.go). With a storage backend, each end prefetches
+// collected tombstones, as a new site does, is sent whole partitions (inlet.go, rejoin.go). settled.go has the rule for
+// values whose dots an earlier release has dropped. With a storage backend, each end prefetches
 // the values that a frame needs (fetch.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
 // are searched in waves (waves.go). A value that the backend cannot read is fetched from a peer (unreadable.go).
 // On a full disk, only changes that free room are taken (fulldisk.go).

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"hyperkv/engine/internal/json/document"
+	"hyperkv/internal/json/packed"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -14,8 +15,8 @@ import (
 //  1. planRoot finds out whether the document is replaced or removed, and then drops what was noted inside it.
 //  2. mergeInside merges the inner nodes one by one, each with a command of its own.
 //
-// A site that was left behind cannot tell which of its settled values the others have replaced. So it takes their whole document,
-// and makes its own unseen edits again wherever their paths still exist.
+// The nodes inside a written value have no dots of their own. So a site that takes a partition whole takes the sender's document, and
+// makes its own unseen edits again wherever their paths still exist.
 
 var (
 	wordJSONSet, wordJSONDel      = []byte("JSON.SET"), []byte("JSON.DEL")
@@ -28,6 +29,8 @@ type rootPlan struct {
 	taken *member
 	// unseen are the nodes of the document that was here, whose edits are to be made again in the taken one.
 	unseen []member
+	// had are the names of all nodes of that document, if the sender lacks tombstones that are collected here.
+	had map[string]bool
 }
 
 // joinRoot joins the root of a document.
@@ -80,7 +83,13 @@ func (k *key) planRoot(in *keyMessage, x *meeting, was, is object.Type) (plan ro
 	case isTheirs:
 		plan.taken = theirs
 		if x.whole && was == object.JSON && x.Theirs.Has(c.shownDot) && x.Mine.Has(winner) {
-			plan.unseen = k.unseenNodes(x.Theirs)
+			if plan.unseen = k.unseenNodes(x.Theirs); x.isApart {
+				plan.had = map[string]bool{}
+				k.eachNode(func(name []byte) bool {
+					plan.had[string(name)] = true
+					return true
+				})
+			}
 		}
 		if text := theirs.contentText(); !k.hasText(text) {
 			c.is.Bytes = text
@@ -146,7 +155,56 @@ func (k *key) mergeInside(in *keyMessage, x meeting, plan *rootPlan) (changed bo
 			taken = m.name
 		}
 	}
+	if plan.had != nil {
+		k.removeAgain(plan.had, x.Mine)
+	}
 	return k.ran != ran
+}
+
+// removeAgain removes the nodes of a taken document that this site had seen, and no longer had.
+func (k *key) removeAgain(had map[string]bool, seen ledger.Vector) {
+	var removed [][]byte
+	k.eachNode(func(name []byte) (descends bool) {
+		k.loadMember(name, &k.place)
+		if !had[string(name)] && k.place.Within(seen) {
+			removed = append(removed, slices.Clone(name))
+		}
+		return had[string(name)] && seen.Has(winnerOf(&k.place))
+	})
+	for _, name := range removed {
+		if n, ok := k.findNode(name, nil); ok && n.exists {
+			k.showNode(name, &n, nil)
+			k.dropMembers(name)
+		}
+	}
+}
+
+// eachNode visits the inner nodes of the key's document, parents first. visit borrows the name, and must not change the data.
+func (k *key) eachNode(visit func(name []byte) (descends bool)) {
+	d := k.openDocument()
+	var walk func(v packed.Value, name []byte)
+	walk = func(v packed.Value, name []byte) {
+		var positions [][]byte
+		if v.Kind() == packed.Array {
+			a := k.positionsOf(name, d.Len(v))
+			if positions = a.all(); len(positions) != d.Len(v) { // the index is damaged
+				return
+			}
+		}
+		for rank, children := 0, d.Children(v, 0); children.More(); rank++ {
+			step, child := children.Next()
+			kind := byte(stepMember)
+			if v.Kind() == packed.Array {
+				kind, step = stepElement, positions[rank]
+			}
+			if inner := appendStep(name, kind, step); visit(inner) && child.IsContainer() {
+				walk(child, inner)
+			}
+		}
+	}
+	if d != nil && d.Root().IsContainer() {
+		walk(d.Root(), slices.Clone(nameRoot))
+	}
 }
 
 // takeNote stores the note of a node that has come with the content of a container, and passes on what is new.
@@ -238,8 +296,11 @@ func (k *key) showNode(name []byte, n *node, text []byte) {
 }
 
 // root returns the root of a document, nil if the message has none.
-func (m *keyMessage) root() *member {
-	if at, found := slices.BinarySearchFunc(m.members, nameRoot, func(m member, name []byte) int { return bytes.Compare(m.name, name) }); found {
+func (m *keyMessage) root() *member { return m.member(nameRoot) }
+
+// member returns nil if the message has none of the name.
+func (m *keyMessage) member(name []byte) *member {
+	if at, found := slices.BinarySearchFunc(m.members, name, func(m member, name []byte) int { return bytes.Compare(m.name, name) }); found {
 		return &m.members[at]
 	}
 	return nil

@@ -23,8 +23,8 @@ import (
 //
 // A lift is made of writes and runs like any other change, so a site of an earlier release follows it.
 //
-// Settled writes have no dates. A site that returns after it was left behind therefore gives up its expiry of a key
-// (mergeWhole, yieldEarlierLife) or of a member (expiredUnseen) that the others still have.
+// A site that takes a partition whole gives up its expiry of a key whose life the sender has made longer (mergeWhole,
+// yieldEarlierLife). It does the same for a key or member (expiredUnseen) with settled values, which have no dates.
 
 // expireBeforeMerge is step 1.
 func (k *key) expireBeforeMerge(x *meeting) {
@@ -130,7 +130,24 @@ func (k *key) timesLaterLife(longer ledger.Dot, expiredAt int64) bool {
 
 // outlives reports whether a write of the deadline lets the key live beyond a time.
 func outlives(w ledger.Write, millis int64) bool {
-	return w.State == ledger.Holds && (w.Deadline == 0 || w.Deadline > millis)
+	return w.State == ledger.Holds && endsAfter(w, millis)
+}
+
+func endsAfter(w ledger.Write, millis int64) bool { return w.Deadline == 0 || w.Deadline > millis }
+
+// rescuesMember reports whether a joined place has just got an expiry that did not know of a longer life, which this site has given it.
+func (k *key) rescuesMember(p *ledger.Place, x *meeting) bool {
+	return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return isExpiry(w) && !x.Mine.Has(w.Dot) }) &&
+		slices.ContainsFunc(p.Writes, func(w ledger.Write) bool {
+			return w.State == ledger.Retimed && w.Dot.Site() == k.site && endsAfter(w, k.runner.Clock)
+		})
+}
+
+// isRetimedUnseen reports whether a member has got a deadline that is still to come, and that a site has not seen.
+func (k *key) isRetimedUnseen(p *ledger.Place, seen ledger.Vector) bool {
+	return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool {
+		return w.State == ledger.Retimed && !seen.Has(w.Dot) && endsAfter(w, k.runner.Clock)
+	})
 }
 
 // A firstMeeting tells which writes meet the writes of a deadline for the first time in this merge. Dates alone would
@@ -177,7 +194,7 @@ func (k *key) liftDeadlines(is object.Type, x *meeting) (lifted bool) {
 
 // hasChangeSince reports whether either site has a change of the partition that is dated at or after a time.
 func (x *meeting) hasChangeSince(millis int64) bool {
-	since := func(d ledger.Dot) bool { return d.Millis() >= millis }
+	since := func(s ledger.Span) bool { return s.Last.Millis() >= millis }
 	return slices.ContainsFunc(x.Mine, since) || slices.ContainsFunc(x.Theirs, since)
 }
 

@@ -120,8 +120,8 @@ func (o *expiryOracle) do(s *site, deeds *[]datedDeed, millis int64, command str
 		return
 	}
 	var last ledger.Dot // an expiry that the command has caused comes first
-	for _, dot := range s.seen("k") {
-		if !saw.Has(dot) && dot.Later(last) {
+	for _, span := range s.seen("k") {
+		if dot := span.Last; !saw.Has(dot) && dot.Later(last) {
 			last = dot
 		}
 	}
@@ -134,7 +134,7 @@ func (o *expiryOracle) work() {
 	if expire == "" {
 		expire, persist = "PEXPIREAT k D", "PERSIST k"
 	}
-	// A rescue or a field's deadline writes a counter's value, and of two such values one wins: so one site does both.
+	// A rescue writes a counter's value, and of two such values one wins: so one site does both.
 	timer := s
 	if o.kind.counts() {
 		timer = o.sites[0]
@@ -147,7 +147,6 @@ func (o *expiryOracle) work() {
 		o.pass(time.Duration(o.random.IntN(8)) * ms)
 	case n < 58:
 		o.do(timer, &o.deadlines, timer.clock.NowMillis()+1+o.random.Int64N(12), expire)
-	case n < 62 && o.absences && !o.retainsDots: // without dots, a value that was written again looks like the one that was removed
 	case n < 60:
 		o.do(timer, &o.deadlines, 0, persist)
 	case n < 62:

@@ -8,7 +8,6 @@ func (b *Book) noteCopy(site uint8, p *partition) {
 		b.copied[site] = new(PartitionSet)
 	}
 	b.copied[site].Add(p.number)
-	b.caughtUp.Add(p.number)
 }
 
 // HasCopyOf reports whether each partition has caught up with a site at least once since the Book was opened.
@@ -22,6 +21,19 @@ func (b *Book) IsNew() bool {
 	return slices.ContainsFunc(b.mine, func(p *partition) bool { return p.isNew })
 }
 
+// ExpectCopy says whether the site reaches a peer from which it has no copy yet.
+func (b *Book) ExpectCopy(expects bool) { b.expectsCopy = expects }
+
+// AwaitsCopy implements shard.Scribe.
+func (b *Book) AwaitsCopy(key []byte) bool {
+	if !b.expectsCopy {
+		return false
+	}
+	p := b.partitionOf(key)
+	return p != nil && p.isNew && (p.awaited != nil || b.expectsOffer(p) ||
+		!slices.ContainsFunc(b.copied[:], func(copied *PartitionSet) bool { return copied != nil && copied.Has(p.number) }))
+}
+
 // EndFirstCopy records that the shard has its first copy, or needs none.
 func (b *Book) EndFirstCopy() {
 	for _, p := range b.mine {
@@ -32,7 +44,7 @@ func (b *Book) EndFirstCopy() {
 	}
 }
 
-// HasSettled reports whether any change has settled.
+// HasSettled reports whether any change has become stable.
 func (b *Book) HasSettled() bool {
 	return slices.ContainsFunc(b.mine, func(p *partition) bool { return len(p.horizon.Floor) > 0 })
 }

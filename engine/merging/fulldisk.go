@@ -100,7 +100,7 @@ func (m *keyMessage) valueBytes() (bytes int) {
 func (k *key) replacedBytes(theirs *keyMessage) (bytes int) {
 	seen := k.partition.seen
 	replaces := func(p *ledger.Place) bool { return len(p.Writes) > 0 && !p.Within(seen) }
-	if replaces(&theirs.head.Text) || !seen.Covers(theirs.head.Clears) {
+	if replaces(&theirs.head.Text) || !seen.HasAll(theirs.head.Clears) {
 		return k.shownBytes()
 	}
 	for i := range theirs.members {

@@ -28,7 +28,7 @@ func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
 	} else {
 		k.fillText()
 	}
-	if !seen.Covers(h.Clears) {
+	if !seen.HasAll(h.Clears) {
 		return k.appendAll(dst)
 	}
 	h.Clears, k.command = h.Clears[:0], k.command[:0]
@@ -105,6 +105,9 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 		}
 		if p.Fill(k.shown(name), k.partition.horizon.Settled, kindOf(name).Rule); p.IsZero() {
 			continue
+		}
+		if k.to.level < dotsLevel {
+			p.Untime()
 		}
 		if name[0] == datatype.TagReissue {
 			reissued = !p.Within(k.to.seen)

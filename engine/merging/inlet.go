@@ -86,7 +86,6 @@ func (b *Book) NewInletAt(site, level int, partitions PartitionSet) *Inlet {
 func (in *Inlet) Close() {
 	b := in.book
 	b.inlets = slices.DeleteFunc(b.inlets, func(other *Inlet) bool { return other == in })
-	b.caughtUp = b.caughtUp.Without(in.partitions)
 	for _, p := range b.mine {
 		if p.awaited == in {
 			p.awaited = nil
@@ -104,7 +103,7 @@ func (in *Inlet) Report(dst []byte) (frame []byte, more bool) {
 	for number := range in.partitions.All {
 		if p := in.book.partitions[number]; in.reported[number] != p.news {
 			dst = binary.AppendUvarint(append(dst, kindReport), uint64(number))
-			dst, in.reported[number] = p.horizon.Floor.Append(p.progress.Closed.Append(p.seen.Append(dst))), p.news
+			dst, in.reported[number] = appendVectors(dst, in.level, p.seen, p.progress.Closed, p.horizon.Floor), p.news
 		}
 	}
 	if len(dst) == empty {
@@ -206,6 +205,9 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 	for end := len(r.Bytes) - unitBytes; r.More() && len(r.Bytes) > end && err == nil; {
 		m.read(r)
 		p := b.partitions[m.partition]
+		if in.level < dotsLevel {
+			p.widen()
+		}
 		switch m.kind {
 		case kindChanges:
 			isNews := !p.seen.Covers(m.seen.Of(in.site))
@@ -317,10 +319,9 @@ func (in *Inlet) finish(p *partition) {
 	in.book.store(p)
 }
 
-// takeOffer asks for a partition that the other site has settled without this one. If each has done so without the
-// other, that with the higher number asks.
+// takeOffer asks for a partition whose tombstones the other site has collected without this one.
 func (in *Inlet) takeOffer(p *partition) {
-	if m := &in.message; !p.seen.Covers(m.horizon.Floor) && (m.seen.Covers(p.horizon.Floor) || in.book.site > in.site) && !in.wasRefused(p) {
+	if !p.seen.Covers(in.message.horizon.Floor) && in.takesFirst(p) && !in.wasRefused(p) {
 		in.miss(p)
 	}
 }
@@ -333,8 +334,8 @@ func (in *Inlet) miss(p *partition) {
 	}
 }
 
-// isOvertaken reports whether a whole partition lacks what is settled here only because it was long on its way. Meanwhile a third
-// site has brought what this site asked for, or the sender has reported more. Otherwise each has settled without the other.
+// isOvertaken reports whether a whole partition lacks the floor only because it was long on its way. Meanwhile a third
+// site has brought what this site asked for, or the sender has reported more. Otherwise each has collected without the other.
 func (in *Inlet) isOvertaken(p *partition) bool {
 	report := p.report(in.site)
 	return p.seen.Covers(in.message.horizon.Floor) || report != nil && report.Seen.Covers(p.horizon.Floor)
@@ -346,6 +347,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	if p.awaited != in || in.missed.waiting.Has(p.number) || in.search != nil && in.search.whole.Has(p.number) {
 		return fmt.Errorf("it has sent all of partition %d without being asked", p.number)
 	}
+	keepsOwn := in.healing.Has(p.number) && b.site < in.site && !in.behind.Has(p.number) && p.seen.Covers(m.seen)
 	healing := in.healing.Has(p.number) || in.behind.Has(p.number) && p.seen.Covers(m.horizon.Floor)
 	in.healing.Remove(p.number)
 	p.awaited = nil
@@ -359,18 +361,11 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 		return nil
 	}
 	in.behind.Remove(p.number)
-	if !m.seen.Covers(p.horizon.Floor) { // then what it does not have need not be gone
-		if healing || b.site < in.site || in.isOvertaken(p) {
-			return ErrStale
-		}
-		for _, ref := range mine.refs {
-			n := mine.name(ref)
-			b.open(n.database, n.key, p).rewrite()
-			b.runner.CompactUnit()
-		}
+	if !m.seen.Covers(p.horizon.Floor) && (healing || !in.takesFirst(p) || in.isOvertaken(p)) {
+		return ErrStale
 	}
-	x := meeting{Meeting: in.meet(p), whole: true, healing: healing, level: in.level}
-	x.rejoin = rejoinOf(x.Mine, m.horizon.Settled)
+	x := meeting{Meeting: in.meet(p), whole: true, healing: healing, keepsOwn: keepsOwn, level: in.level}
+	x.rejoin = rejoinOf(x.Mine, p, m)
 	var lacking keyMessage
 	for more := true; more; {
 		more = in.next(r)
@@ -393,6 +388,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 		}
 	}
 	b.counts.Transfers++
+	b.sweeps.wanted = true
 	p.seen.AddAll(m.seen)
 	p.expose() // any key may have got settled content, which has no notes
 	in.hear(p, token)

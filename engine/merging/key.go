@@ -14,8 +14,8 @@ import (
 
 // The ledger has three tables for each database, with entries under the names of its keys:
 //
-//	heads       a string: the ledger.Head, while that is not settled
-//	members     a hash: the ledger.Place of each member that is not settled
+//	heads       a string: the ledger.Head
+//	members     a hash: the ledger.Place of each member
 //	positions   a list: the position of each element of a list, for as long as that is there. Or a sorted set: the index of a
 //	            document, see documentindex.go
 const (
@@ -161,12 +161,12 @@ func (k *key) loadHead() *ledger.Head {
 		return h
 	}
 	invariant.Assert(h.Load(k.keep(k.shownText(e).Bytes)) == nil, "a head in the ledger is malformed")
-	settled := k.partition.horizon.Settled
-	if h.Deadline.Within(settled) {
-		h.Deadline.Reset()
+	horizon := &k.partition.horizon // a site that has swept makes its changes without what follows
+	if d := &h.Deadline; d.Within(horizon.Settled) || !ledger.Any(d.Writes, ledger.Holds) && d.Within(horizon.Stable) {
+		d.Reset()
 	}
 	if len(h.Clears) > 0 {
-		h.Clears = slices.DeleteFunc(h.Clears, settled.Has)
+		h.Clears = slices.DeleteFunc(h.Clears, func(d ledger.Dot) bool { return horizon.Settled.Has(d) || horizon.Stable.Has(d) })
 	}
 	return h
 }
@@ -182,6 +182,7 @@ func (k *key) storeHead() {
 		h.Text.Reset()
 	}
 	h.Text.Abridge()
+	k.sweeps.written++
 	k.put(tableOf(k.database, headsTable), h.Store(k.buffer[:0]))
 }
 
@@ -220,6 +221,7 @@ func (k *key) storeMember(name []byte, p *ledger.Place) {
 		h = object.HashOf(k.reader.DBAt(table).Create(k.name, object.Hash, encoding, root, 0), k.reader.Limits(), k.reader.Now)
 	}
 	k.buffer = p.Store(k.buffer[:0])
+	k.sweeps.written++
 	created := h.Set(name, k.buffer, 0)
 	if k.shard.Note(table, wordHSet, k.name, name, k.buffer); created && isInner(name) {
 		k.indexNote(name)

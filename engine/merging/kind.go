@@ -5,6 +5,7 @@ import (
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/invariant"
 	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
 )
 
 // kindOf is the kind of a member, by the tag that its name begins with. The name is from this site, or has passed fits.
@@ -54,6 +55,9 @@ func fits(name []byte, p *ledger.Place) bool {
 	}
 	kind := kindOf(name)
 	for _, w := range p.Writes {
+		if w.State == ledger.Retimed && kind.Type().ID == object.Hash && w.Deadline != 1 {
+			continue
+		}
 		if w.State != ledger.Gone && (w.State != ledger.Holds || kind.ValidBytes != nil && !kind.ValidBytes(w.Value)) {
 			return false
 		}

@@ -30,7 +30,11 @@ import (
 
 const (
 	documentLevel = topology.FifthLevel
-	gateCount     = topology.Level - documentLevel + 1
+	// lastGatedLevel is the highest level that has brought types.
+	lastGatedLevel = topology.SixthLevel
+	gateCount      = lastGatedLevel - documentLevel + 1
+	// Sites below dotsLevel settle live values, and read only widened vectors.
+	dotsLevel = topology.SeventhLevel
 )
 
 var nameReissue = []byte{datatype.TagReissue}
@@ -40,12 +44,12 @@ func levelOf(t object.Type) int {
 	if t == object.None {
 		return topology.FirstLevel
 	}
-	return min(datatype.Of(t).Level, topology.Level)
+	return min(datatype.Of(t).Level, lastGatedLevel)
 }
 
 // cannotRead reports whether a member is of a type that is above the recipient's level. The head has no name.
 func (to *recipient) cannotRead(member []byte) bool {
-	return to.level < topology.Level && len(member) > 0 && kindOf(member).Type().Level > to.level
+	return to.level < lastGatedLevel && len(member) > 0 && kindOf(member).Type().Level > to.level
 }
 
 // levels are what a Book knows of other sites' feature levels.
@@ -76,7 +80,7 @@ func (l *levels) each(yield func(level int, g *gate) bool) {
 
 // withholds reports whether sites may lack values of a partition whose types are within a level.
 func (l *levels) withholds(partition, level int) bool {
-	return level >= documentLevel && l.gates[min(level, topology.Level)-documentLevel].withheld.Has(partition)
+	return level >= documentLevel && l.gates[min(level, lastGatedLevel)-documentLevel].withheld.Has(partition)
 }
 
 // withhold notes that a partition was exchanged with a site of a level.
@@ -230,7 +234,7 @@ func (b *Book) LevelRefusal(level int) error {
 	if level < documentLevel {
 		return nil
 	}
-	switch g := &b.levels.gates[min(level, topology.Level)-documentLevel]; {
+	switch g := &b.levels.gates[min(level, lastGatedLevel)-documentLevel]; {
 	case g.peerRefusal != nil || g.withheld.IsEmpty():
 		return g.peerRefusal
 	case level == documentLevel:
@@ -287,7 +291,7 @@ func (k *key) missesReissued(in *keyMessage, x *meeting) bool {
 		return false
 	}
 	k.loadMember(nameRoot, &k.place)
-	return k.place.Within(x.Theirs) && x.Theirs.Covers(k.loadHead().Clears)
+	return k.place.Within(x.Theirs) && x.Theirs.HasAll(k.loadHead().Clears)
 }
 
 // showsValue reports whether the message has a string or a member that exists.

@@ -122,7 +122,7 @@ func TestOnlyKeysThatMayBeEvictedReserveTombstones(t *testing.T) {
 			first.advance(true)
 		}
 		first.each(func(b *Book) { b.shard.Publish() })
-		if set := first.engine.Shards; (set.Used() > 2*set.Bytes()) != reserves {
+		if set := first.engine.Shards; (set.Used() > set.Bytes()*5/4) != reserves {
 			t.Errorf("under %s, %d bytes count for data of %d", policy, set.Used(), set.Bytes())
 		}
 		w.close()

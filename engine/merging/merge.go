@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"slices"
 
-	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -12,9 +11,9 @@ import (
 // A meeting is how the keys of a message are merged.
 type meeting struct {
 	ledger.Meeting
-	// whole says that they come with all that is settled at the other site, and healing that this site should have
-	// the same.
-	whole, healing bool
+	// whole says that they come with all that the other site has, and healing that this site should have
+	// the same. keepsOwn says that this site's values win then.
+	whole, healing, keepsOwn bool
 	// cleared says that this site has removed all members of the key, and the other has not seen that.
 	cleared bool
 	// rescues says that the other site has let the key expire, whose life this one has made longer.
@@ -48,17 +47,19 @@ func (k *key) mergeWhole(in *keyMessage, x meeting) {
 	switch {
 	case levelOf(typeOf(k.shallowEntry())) > x.level && !in.showsValue():
 		x.whole = false // the other site lacks the value because it was never sent it
-	case x.healing && lacks && k.entry().Exists() && h.Within(x.Theirs) && len(k.notedNames(nil)) == 0:
-		// Nobody knows whether it is lost there or has stayed here, and to keep it does less harm.
-		k.log.Error("a key that another site lacks is sent to it", "database", k.database, "key", shortName(k.name))
-		k.rewrite()
+	case x.healing && k.heal(in, &x):
 		return
-	case !lacks && ledger.Any(h.Deadline.Writes, ledger.Expired) && !h.Deadline.Within(x.Theirs) && !k.entry().Exists():
-		// It has expired here by a deadline that may be long out of date.
+	case x.isApart && lacks && k.entry().Exists() && k.outlivesRemoval(&h.Deadline, x.Theirs):
+		return
+	case x.isApart && !lacks && !k.entry().Exists() && h.Within(nil) && k.outlivesRemoval(&in.head.Deadline, x.Mine):
+		x.Mine = nil
+	case lacks || !in.hasSettledValue() && !k.outlivesRemoval(&in.head.Deadline, x.Mine):
+	case ledger.Any(h.Deadline.Writes, ledger.Expired) && !h.Deadline.Within(x.Theirs) && !k.entry().Exists():
+		// It has expired here by a deadline that is out of date, or may be.
 		h.Reset()
 		k.drop(membersTable)
 		x.Mine = nil
-	case !lacks:
+	default:
 		k.yieldEarlierLife(&x)
 	}
 	x.incoming, x.adopted = in, k.adoptedElements(&x)
@@ -82,12 +83,12 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	}
 	e := k.entry()
 	was, deadline := typeOf(e), deadlineOf(e)
-	cleared := in.all && !x.Mine.Covers(in.head.Clears)
+	cleared := in.all && !x.Mine.HasAll(in.head.Clears)
 	k.changes = k.changes[:0]
 	text := change{}
 	if x.whole || was <= object.String || !in.head.Within(x.Mine) {
 		text.was = k.fillText()
-		x.cleared = !x.Theirs.Covers(k.head.Clears)
+		x.cleared = !x.Theirs.HasAll(k.head.Clears)
 		x.rescues = k.mergeDeadline(in, &x)
 		k.mergeText(&text, in, &x)
 		k.liftSketchExpiry(&text)
@@ -102,7 +103,9 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	}
 	// Those that it does not have are gone, unless it has not seen them.
 	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON || in.keepsAny(x.Mine))
-	if x.whole || cleared {
+	if cleared && !complete && k.hasOnlyClearedNotes(x.Theirs) {
+		k.drop(membersTable)
+	} else if x.whole || cleared {
 		var none ledger.Place
 		k.extend(complete, func(c *change) { k.mergeMember(c, &none, &x) })
 	}
@@ -129,16 +132,14 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if was == object.JSON || is == object.JSON {
 		plan = k.planRoot(in, &x, was, is)
 	}
-	var undelivered map[string][]byte
+	var late map[string][][]byte
 	if was == object.Stream && is == object.Stream {
-		undelivered = k.undeliveredEntries(in, x.missed && x.missedAll)
+		late = k.lateEntries(in, x.whole)
 	}
 	if changed = k.show(&text, was, is, wiped, deadline); is == object.JSON {
 		changed = k.mergeInside(in, x, &plan) || changed
 	}
-	for group, entry := range undelivered {
-		datatype.DeliverFrom(&k.merger, []byte(group), entry)
-	}
+	k.queueLate(late)
 	if was != object.None && deadline != 0 && !k.entry().Exists() && !ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired) {
 		// Sites have emptied it between them. One that has added to it meanwhile must not keep what is lost here.
 		k.head.Deadline.Set(ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
@@ -156,22 +157,31 @@ func (k *key) ownDot(member []byte) ledger.Dot {
 
 // join joins two places, of a member or the head, and passes on what is new.
 func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, x *meeting) {
+	if x.keepsOwn {
+		return
+	}
 	theirs.Settle(k.partition.horizon.Settled, rule)
 	switch {
 	case !x.whole:
 		k.alignSettled(mine, theirs, x)
 	case mine == &k.head.Deadline:
-		mine.TakeSettled(theirs, x.Meeting)
+		if !k.keepsSettled(mine, theirs, x) {
+			mine.TakeSettled(theirs, x.Meeting)
+		}
 	default:
 		k.takeSettled(member, mine, theirs, rule, x)
+		k.withdrawAdoptedNumber(member, mine, theirs, x)
 	}
 	for d := range theirs.Dots {
 		if !x.Mine.Has(d) {
 			k.announce(member, d, nil, false)
 		}
 	}
-	before := len(mine.Writes)
-	if mine.Join(theirs, x.Meeting); len(mine.Writes) > max(before, 1) {
+	before, m := len(mine.Writes), x.Meeting
+	if (x.whole || len(theirs.Writes) > 1) && !x.isApart && !x.healing && mine.Within(x.Theirs) && x.Theirs.HasAll(k.loadHead().Clears) {
+		m.Mine = nil // the sender has seen each removal, so a write that is missing here was only trimmed
+	}
+	if mine.Join(theirs, m); len(mine.Writes) > max(before, 1) {
 		k.counts.Conflicts++
 	}
 }
@@ -231,6 +241,13 @@ func (k *key) change(name []byte) *change {
 }
 
 func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
+	if x.isApart && theirs.IsZero() && k.isRetimedUnseen(&c.place, x.Theirs) { // see outlivesRemoval
+		return
+	}
+	if x.isApart && c.place.IsZero() && k.isRetimedUnseen(theirs, x.Mine) {
+		anew := *x
+		anew.Mine, x = nil, &anew
+	}
 	if expiredUnseen(&c.place, theirs, x) {
 		anew := *x
 		anew.Mine, x = nil, &anew
@@ -246,16 +263,34 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 		k.join(c.name, &c.place, theirs, kindOf(c.name).Rule, x)
 	}
 	c.is, c.touched = valueOf(c.name, &c.place), true
+	k.replaceByAdopted(c, x)
 	k.liftMemberDeadline(c, x)
 	k.rescue(c, &c.place, theirs, x)
 }
 
 // rescue writes again what another site has only removed because it did not know of a longer life.
 func (k *key) rescue(c *change, mine, theirs *ledger.Place, x *meeting) {
-	if x.rescues && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
+	if (x.rescues || k.rescuesMember(mine, x)) && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
 		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: c.was.Bytes, Deadline: c.was.Deadline})
 		c.is = c.was
 	}
+}
+
+// hasOnlyClearedNotes reports whether a site that has removed all members had seen each note for which there is no change.
+func (k *key) hasOnlyClearedNotes(seen ledger.Vector) (only bool) {
+	h, only := k.members()
+	if !only {
+		return true
+	}
+	var name, stored []byte
+	h.Each(func(n, value object.Element, _ int64) bool {
+		if stored = value.Append(stored[:0]); k.place.Load(stored) != nil || !k.place.Within(seen) {
+			name = n.Append(name[:0])
+			_, only = slices.BinarySearchFunc(k.changes, name, compareChange)
+		}
+		return only
+	})
+	return only
 }
 
 // extend adds the changes of all members that the ledger has, or the data too, and calls f with each that is new.

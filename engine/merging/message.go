@@ -17,9 +17,10 @@ import (
 //
 // From an Outlet:
 //
-//	changes   seen │ 0, or 1 │ horizon │ key … │ 0      the horizon if it has risen since the last
+//	changes   seen │ horizon │ key … │ 0                the horizon only if it has risen since the last
 //	whole     the same, with all keys of the partition
-//	offer     seen │ horizon                            the receiver lacks what is settled here
+//	offer     seen │ settled │ floor                    the receiver lacks the floor
+//	horizon   0,  or  1 │ settled │ floor,  or  2 │ stable │ settled │ floor
 //	digest    seen │ sum 8                              of the keys whose types every release knows
 //	full      the same, of all types that both sites know    unless some are withheld: see levels.go
 //	key       1, or 2 if it has all members │ database │ name │ head │ how many │ (name │ place) …
@@ -28,6 +29,8 @@ import (
 //
 //	report    seen │ closed │ floor
 //	want      nothing more: send it whole
+//
+// A site below dotsLevel is sent widened vectors, and none with stable dots.
 const (
 	kindChanges = iota + 1
 	kindWhole
@@ -44,6 +47,32 @@ const (
 	allMembers
 )
 
+const (
+	noHorizon = iota
+	settledHorizon
+	stableHorizon
+)
+
+// appendVectors appends vectors in the form that a site of a feature level reads.
+func appendVectors(dst []byte, level int, vectors ...ledger.Vector) []byte {
+	for _, v := range vectors {
+		if level < dotsLevel {
+			dst = v.AppendWidened(dst)
+		} else {
+			dst = v.Append(dst)
+		}
+	}
+	return dst
+}
+
+// appendHorizon appends that of a message with keys.
+func appendHorizon(dst []byte, level int, h *ledger.Horizon) []byte {
+	if level < dotsLevel {
+		return appendVectors(append(dst, settledHorizon), level, h.Settled, h.Floor)
+	}
+	return appendVectors(append(dst, stableHorizon), level, h.Stable, h.Settled, h.Floor)
+}
+
 // A message is one of a frame, but for its keys. Its memory is used again.
 type message struct {
 	kind       byte
@@ -58,9 +87,17 @@ func (m *message) read(r *ledger.Reader) {
 	m.kind, m.partition, m.seen = r.Byte(), r.Number(slot.Partitions-1), r.Vector(m.seen)
 	switch m.kind {
 	case kindChanges, kindWhole, kindOffer:
-		if m.hasHorizon = m.kind == kindOffer || r.Byte() == 1; m.hasHorizon {
-			r.Horizon(&m.horizon)
-			r.Require(m.seen.Covers(m.horizon.Floor) && m.seen.Covers(m.horizon.Settled))
+		form := byte(settledHorizon)
+		if m.kind != kindOffer {
+			form = byte(r.Number(stableHorizon))
+		}
+		if m.hasHorizon = form != noHorizon; m.hasHorizon {
+			h := &m.horizon
+			if h.Stable = h.Stable[:0]; form == stableHorizon {
+				h.Stable = r.Vector(h.Stable)
+			}
+			h.Settled, h.Floor = r.Vector(h.Settled), r.Vector(h.Floor)
+			r.Require(m.seen.Covers(h.Floor) && m.seen.Covers(h.Settled) && m.seen.Covers(h.Stable))
 		}
 		r.Require(m.hasHorizon || m.kind == kindChanges)
 	case kindDigest, kindFullDigest:
@@ -152,7 +189,11 @@ func (m *keyMessage) check(of *message, databases int) error {
 func (m *keyMessage) admit(e *engine.Engine) error {
 	for i := range m.members {
 		t := kindOf(m.members[i].name).Type()
-		if err := e.CheckLevel(t.Level); err != nil {
+		level := t.Level
+		if ledger.Any(m.members[i].place.Writes, ledger.Retimed) {
+			level = dotsLevel
+		}
+		if err := e.CheckLevel(level); err != nil {
 			return fmt.Errorf("the type %v: %w", t.ID, err)
 		}
 	}

@@ -48,6 +48,8 @@ type memberNote struct {
 	name []byte
 	at   int
 	fate object.Fate
+	// retimes says that only the deadline changes.
+	retimes bool
 	// was is known if the command counts. Of a member that goes, its Deadline is known.
 	was ledger.Value
 }
@@ -69,9 +71,6 @@ func (b *Book) Before(deed shard.Deed, database int, key []byte, hash uint64, e 
 		n = b.notes.add(deed, database, key, hash, e)
 		n.partition = slot.PartitionOf(key)
 		b.prefetchForWrite(n.partition)
-		if b.wantsBaselines(n.partition) {
-			b.openHashed(database, n.key, hash, b.partitions[n.partition]).takeBaseline(deed, e)
-		}
 	}
 	switch {
 	case deed == shard.Removes && n.deed == shard.Edits && b.emptiedByExpiry(n, e):
@@ -194,7 +193,7 @@ func (n *note) keep(write func([]byte) []byte) []byte {
 func (n *note) Member(m *object.MemberChange) {
 	at, kind := len(n.bytes), &datatype.Of(n.was).Members.Kinds[m.Kind]
 	n.bytes = m.Member.Append(append(n.bytes, kind.Tag))
-	noted := memberNote{name: n.bytes[at:], fate: m.Fate}
+	noted := memberNote{name: n.bytes[at:], fate: m.Fate, retimes: m.Retimes}
 	if m.Fate == object.Goes {
 		noted.was.Deadline = m.Deadline
 	}

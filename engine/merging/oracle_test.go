@@ -18,10 +18,7 @@ type oracle struct {
 	// order has pairs of elements that some site has shown one before the other.
 	order map[[2]string]bool
 	seen  map[[2]any]ledger.Vector // by site and key, at the last check
-	// spares are commands that the story leaves out. isUnique says that no value is written twice.
-	spares   []string
-	isUnique bool
-	// busiest does nearly all the work, unless it is nil, so that the values of the other sites stay settled.
+	// busiest does nearly all the work, unless it is nil, so that the values of the other sites grow old.
 	busiest *site
 }
 
@@ -42,9 +39,6 @@ var oracleKeys = []string{"cell", "{cell}set", "hash", "zset", "list"}
 
 // do runs a command, and notes deeds if it has changed anything.
 func (o *oracle) do(s *site, words []string, deeds func(reply string) []deed, keys ...string) {
-	if slices.Contains(o.spares, words[0]) {
-		return
-	}
 	before := map[string]ledger.Vector{}
 	there := map[string]bool{}
 	for _, key := range keys {
@@ -52,8 +46,8 @@ func (o *oracle) do(s *site, words []string, deeds func(reply string) []deed, ke
 	}
 	reply := s.do(words...)
 	for _, key := range keys {
-		for _, dot := range s.seen(key) {
-			if !before[key].Has(dot) && (len(keys) == 1 || there[key]) {
+		for _, span := range s.seen(key) {
+			if dot := span.Last; !before[key].Has(dot) && (len(keys) == 1 || there[key]) {
 				for _, d := range deeds(reply) {
 					d.dot, d.saw = dot, before[key]
 					o.deeds[key] = append(o.deeds[key], d)
@@ -67,9 +61,6 @@ func (o *oracle) work(serial int) {
 	s, member, n := o.anySite(), pick(o.world, "a", "b"), 1+o.random.IntN(9)
 	if o.busiest != nil && o.random.IntN(10) > 0 {
 		s = o.busiest
-	}
-	if o.isUnique {
-		n = serial
 	}
 	number, element := strconv.Itoa(n), strconv.Itoa(serial)
 	one := func(member string, what byte, number int, words ...string) {
@@ -237,7 +228,6 @@ func (o *oracle) tellOfAbsences(absence func(s *site, work func())) {
 
 func TestOracleHoldsForSitesThatAreLeftBehind(t *testing.T) {
 	eachStory(t, oracleKeys, func(w *world) {
-		w.retainsDots = true
 		w.skew()
 		newOracle(w).tellOfAbsences(func(s *site, work func()) {
 			for range 10 {
@@ -249,13 +239,9 @@ func TestOracleHoldsForSitesThatAreLeftBehind(t *testing.T) {
 	})
 }
 
-// A settled number does not tell whether it was set or counted, so a story without dots does only one of the two.
-var settings, increments = []string{"SET", "HSET", "ZADD"}, []string{"INCRBY", "HINCRBY", "ZINCRBY"}
-
 func TestOracleHoldsForNewAndEmptySites(t *testing.T) {
 	eachStory(t, oracleKeys, func(w *world) {
 		o := newOracle(w)
-		o.spares = [][]string{settings, increments}[w.random.IntN(2)]
 		o.tellOfAbsences(func(s *site, work func()) {
 			for range 10 {
 				w.weather()
@@ -282,11 +268,9 @@ func TestOracleHoldsForNewAndEmptySites(t *testing.T) {
 	})
 }
 
-// A baseline does not tell a value from an equal one that was written later.
 func TestOracleHoldsForRestoredSites(t *testing.T) {
 	eachStory(t, oracleKeys, func(w *world) {
 		o := newOracle(w)
-		o.spares, o.isUnique = append([]string{"SADD"}, increments...), true
 		o.tellOfAbsences(func(s *site, work func()) {
 			backup := len(s.records)
 			for range 20 {
@@ -300,5 +284,35 @@ func TestOracleHoldsForRestoredSites(t *testing.T) {
 			}
 			w.exchange(w.sites...)
 		})
+	})
+}
+
+// The sites are taken out of each other's peers in two groups, which each collect their tombstones, and are put back.
+func TestOracleHoldsForSitesThatWereApart(t *testing.T) {
+	eachStory(t, oracleKeys, func(w *world) {
+		newOracle(w).tellOfAbsences(func(_ *site, work func()) { w.part(1+w.random.IntN(len(w.sites)-1), work) })
+	})
+}
+
+// Each start begins new runs, which are folded.
+func TestOracleHoldsOverManyStarts(t *testing.T) {
+	eachStory(t, oracleKeys, func(w *world) {
+		o, s := newOracle(w), w.sites[0]
+		add := func(member string, words ...string) {
+			o.do(s, words, func(string) []deed { return []deed{{member: member, what: '+', number: 1}} }, words[1])
+		}
+		for start := range ledger.FoldedRunsMin + 2 {
+			s.restart(0)
+			if start >= ledger.FoldedRunsMin-2 {
+				for serial := range 6 {
+					o.work(10*start + serial)
+				}
+			}
+			add("", "INCRBY", "cell", "1")
+			add("a", "HINCRBY", "hash", "a", "1")
+			w.settle(w.sites...)
+			o.check(w.anySite())
+		}
+		w.end()
 	})
 }

@@ -108,7 +108,7 @@ func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) 
 // Why a link cannot go on. Another one can.
 var (
 	ErrOverflow = errors.New("more has changed than site_backlog or max_memory allows to wait")
-	ErrStale    = errors.New("it has sent changes that were made without what is settled here")
+	ErrStale    = errors.New("it has sent changes that were made without tombstones that are collected here")
 )
 
 // NewOutlet is NewOutletAt for a site that can read all data types.
@@ -136,7 +136,6 @@ func (b *Book) NewOutletAt(site, level int, partitions PartitionSet, wake func()
 func (o *Outlet) Close() {
 	o.book.outlets = slices.DeleteFunc(o.book.outlets, func(other *Outlet) bool { return other == o })
 	o.book.reviewLevels()
-	o.book.isolateUnlinked()
 }
 
 // sentParts is the part of its bound up to which a roll also takes values. A roll that is longer waits for a slow or silent peer.
@@ -187,7 +186,10 @@ func (o *Outlet) Hear(frame []byte) error {
 			continue
 		}
 		p := o.book.partitions[number]
-		report := p.report(o.site)
+		if o.level < dotsLevel {
+			p.widen()
+		}
+		report, wasAway := p.report(o.site), o.book.isAway(p, o.site)
 		if report == nil {
 			p.reports = append(p.reports, ledger.Report{Site: o.site})
 			report = p.report(o.site)
@@ -196,9 +198,11 @@ func (o *Outlet) Hear(frame []byte) error {
 		if r.Err() != nil {
 			*report = ledger.Report{Site: o.site}
 		}
+		if wasAway && !o.book.isAway(p, o.site) {
+			o.book.sweeps.wanted = true
+		}
 		if to.seen.AddAll(report.Seen); !o.heard { // it may have lost what it had reported before
 			p.progress.Withdraw()
-			p.tombstones.progress.Withdraw()
 			o.makeDue(number)
 		}
 		if r.Err() == nil && p.seen.Covers(report.Seen) {
@@ -219,7 +223,6 @@ func (o *Outlet) tick() {
 		return
 	}
 	o.countSilence()
-	o.endIsolation()
 	if (o.search == nil || o.isSilent()) && o.changed.bytes > o.backlogBytes+o.searched {
 		o.overflow, o.changed = true, roll{}
 		o.wake()
@@ -235,7 +238,8 @@ func (o *Outlet) tick() {
 		if to.owedTicks++; to.seen.Covers(to.owed) {
 			to.owed, to.owedTicks = append(to.owed[:0], p.seen...), 0
 		}
-		to.offer = !to.wanted && to.owedTicks%relayTicks == 1 && !to.seen.Covers(p.horizon.Floor)
+		to.offer = !to.wanted && to.owedTicks%relayTicks == 1 && !to.seen.Covers(p.horizon.Floor) &&
+			(o.level >= dotsLevel || p.seen.Covers(to.floor)) // see takesFirst
 		if to.offer || o.postponed.Has(number) || to.owedTicks >= relayTicks || to.digests != p.digest.published {
 			o.makeDue(number)
 		}
@@ -297,7 +301,9 @@ func (o *Outlet) searchOn() (more bool) {
 		o.search = o.asked.next()
 	}
 	before := o.changed.bytes
-	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { return !o.peers[number].seen.Has(d) })
+	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { // a peer gets no changes until it has the floor
+		return !o.peers[number].seen.Has(d) && !o.book.partitions[number].horizon.Floor.Has(d)
+	})
 	if o.changed.bytes > before {
 		o.book.catchUp()
 	}
@@ -337,7 +343,7 @@ func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 	o.isDue.Remove(p.number)
 	o.postponed.Remove(p.number)
 	begin := func(kind byte, seen ledger.Vector) {
-		dst = seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))
+		dst = appendVectors(binary.AppendUvarint(append(dst, kind), uint64(p.number)), o.level, seen)
 	}
 	switch to.nextKind(p) {
 	case 0:
@@ -345,19 +351,19 @@ func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 	case kindOffer:
 		begin(kindOffer, p.seen)
 		to.offer = false
-		return p.horizon.Append(dst)
+		return appendVectors(dst, o.level, p.horizon.Settled, p.horizon.Floor)
 	case kindWhole:
 		begin(kindWhole, p.seen)
-		dst = o.appendKeys(p.horizon.Append(append(dst, 1)), p, nil)
+		dst = o.appendKeys(appendHorizon(dst, o.level, &p.horizon), p, nil)
 		to.wanted, to.searched = false, false
 		o.leaveWave(to)
 	case kindDigest:
 		return o.appendDigest(dst, p, to)
 	case kindChanges:
 		if begin(kindChanges, p.seen); to.risen == p.risen {
-			dst = append(dst, 0)
+			dst = append(dst, noHorizon)
 		} else {
-			dst = p.horizon.Append(append(dst, 1))
+			dst = appendHorizon(dst, o.level, &p.horizon)
 		}
 		dst = o.appendKeys(dst, p, to)
 	}
@@ -381,7 +387,7 @@ func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
 		if level < documentLevel || o.book.levels.withholds(p.number, level) {
 			kind, level = kindDigest, topology.FirstLevel
 		}
-		dst = d.seen.Append(binary.AppendUvarint(append(dst, kind), uint64(p.number)))
+		dst = appendVectors(binary.AppendUvarint(append(dst, kind), uint64(p.number)), o.level, d.seen)
 		dst, to.digests = binary.LittleEndian.AppendUint64(dst, d.sumAt(level)), d.published
 	}
 	return dst

@@ -42,8 +42,9 @@ func TestExpiredContentStaysGoneWheneverItIsSwept(t *testing.T) {
 	}
 }
 
-// Site 2 is left behind, and its members expire. Site 1 writes afterwards, and settles that.
-func TestExpiryAtAReturningSiteSparesSettledWrites(t *testing.T) {
+// Site 2 is left behind, and its members expire. Site 1 writes afterwards. That ends as it does for connected sites, and as want
+// says if an earlier release has settled the shared values.
+func TestExpiryAtAReturningSiteSparesLaterWrites(t *testing.T) {
 	for _, c := range []struct{ shared, expires, later, want string }{
 		{"HSET k f old", "HPEXPIRE k 10 FIELDS 1 f", "HDEL k f; 1 HSET k g new", "{g=new}"},
 		{"HSET k f old", "HPEXPIRE k 10 FIELDS 1 f", "HSET k f new g new", "{f=new g=new}"},
@@ -70,12 +71,18 @@ func TestExpiryAtAReturningSiteSparesSettledWrites(t *testing.T) {
 		{"XADD k 5 f a", "PEXPIRE k 10; wait 20; 2 XADD k 7 f c", "XADD k 6 f b", "[[5-2 [f a]] [6-1 [f b]] [7-2 [f c]]]"},
 	} {
 		for _, sweep := range []string{"expire 2", "wait 1", "2 HGET k f; 2 SISMEMBER k a"} {
-			w := newWorld(t, 1, 3, "k")
-			w.tells("2 " + c.shared + "; settle")
 			steps := strings.Join([]string{"2 " + c.expires, "wait 20", sweep, "1 " + c.later}, "; ")
-			w.settleWithout(w.sites[1], steps)
-			w.tells("sync; expire 1; expire 2; expire 3; k = " + c.want)
-			w.finish()
+			const meeting = "sync; expire 1; expire 2; expire 3; k = "
+			connected := newWorld(t, 1, 3, "k")
+			connected.tells("2 " + c.shared + "; settle; " + steps + "; sync; expire 1; expire 2; expire 3")
+			for settles, want := range map[bool]string{false: connected.end()["k"], true: c.want} {
+				w := newWorld(t, 1, 3, "k")
+				w.share("2 "+c.shared, settles)
+				w.settleWithout(w.sites[1], steps)
+				w.tells(meeting + want)
+				w.finish()
+			}
+			connected.close()
 		}
 	}
 }

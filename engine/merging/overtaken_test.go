@@ -51,7 +51,7 @@ func TestOvertakenTransferRevivesNothing(t *testing.T) {
 }
 
 // One peer has settled changes without a site. The site first reaches another peer, which has not.
-func TestBaselinesOutlastTheReportOfALaggingPeer(t *testing.T) {
+func TestRemovalOutlastsTheReportOfALaggingPeer(t *testing.T) {
 	for _, write := range []string{"SADD k a b", "HSET k f v", "RPUSH k v", "ZADD k 1 a"} {
 		t.Run(write, func(t *testing.T) {
 			w := newWorld(t, 1, 3, "k", "{k}l")

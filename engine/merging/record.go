@@ -120,11 +120,16 @@ func (k *key) set(p *ledger.Place, w ledger.Write) {
 // add records that the number in such a place has become another by an addition.
 func (k *key) add(p *ledger.Place, was, is ledger.Value, rule ledger.Rule) {
 	p.Fill(was, k.partition.horizon.Settled, rule)
-	if !was.Exists && ledger.Latest(p.Writes).Exists { // what a rule hides must not show now
+	if !was.Exists && slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return w.State != ledger.Gone }) { // what a rule hides must not show now
 		p.Set(ledger.Write{Dot: k.dot(), State: ledger.Gone})
 	}
 	if slices.ContainsFunc(p.Runs, func(r ledger.Run) bool { return r.Cleared == k.dot() }) {
 		k.own = ledger.Settled // or the addition would be cleared too
+	}
+	if !k.settles {
+		p.Fold(func(last ledger.Dot) bool {
+			return last.Site() == k.site && last.Number() <= k.partition.begun && k.partition.horizon.Stable.Has(last)
+		})
 	}
 	if !p.AddUpTo(is.Bytes, k.dot(), k.partition.closed) {
 		p.Set(ledger.Write{Dot: k.dot(), State: ledger.Shown})
@@ -140,6 +145,9 @@ func (k *key) clear(expiredAt int64) {
 	if h, ok := k.members(); ok {
 		var stored []byte
 		h.Each(func(name, value object.Element, _ int64) bool {
+			if value.Len() == dotBytes { // a dot alone
+				return true
+			}
 			stored = value.Append(stored[:0])
 			if k.place.Load(stored) == nil && len(k.place.Runs) > 0 {
 				if kept := k.keepElement(name); !isInner(kept) {
@@ -182,8 +190,7 @@ func (k *key) rewrite() {
 	k.announce(nil, k.dot(), nil, true)
 }
 
-// adoptList gives positions to a list that has none. Its clear removes equal elements that other sites have
-// settled: see adoptedElements.
+// adoptList gives positions to a list that has none. Servers that had equal lists get equal positions.
 func (k *key) adoptList() {
 	l, length := k.list(k.database)
 	var sum uint64
@@ -196,7 +203,6 @@ func (k *key) adoptList() {
 		k.buffer = ledger.AppendAdopted(k.buffer[:0], sum, number)
 		k.pushPositions(false, k.buffer)
 	}
-	k.head.Clears.Add(k.dot())
 }
 
 // writeMembers records all that a collection has.
@@ -243,6 +249,7 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	switch {
 	case m.fate == object.Goes:
 		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: k.expiryOf(m)})
+	case m.retimes && k.retime(m.name, p):
 	case counts && kind.Counter:
 		k.add(p, m.was, k.shown(m.name), ledger.Latest)
 	case !kind.Approximate:
@@ -252,8 +259,8 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	}
 	k.storeMember(m.name, p)
 	var sent []byte
-	// The elements of a list may not be in their places yet, and what is sent of a document depends on the peer.
-	if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) && !kind.Large {
+	// The elements of a list may not be in their places yet, and what is sent of a document or a deadline depends on the peer.
+	if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) && !kind.Large && !ledger.Any(p.Writes, ledger.Retimed) {
 		if shown := k.shown(m.name); k.sendable(shown) {
 			p.Fill(shown, k.partition.horizon.Settled, kind.Rule)
 			k.buffer = p.Append(k.buffer[:0])
@@ -261,6 +268,16 @@ func (k *key) recordMember(m memberNote, counts bool) {
 		}
 	}
 	k.announce(m.name, k.dot(), sent, true)
+}
+
+// retime records the deadline of a member apart from its value, and reports whether it could: all sites and nodes must be able to read that.
+func (k *key) retime(name []byte, p *ledger.Place) bool {
+	if slices.ContainsFunc(k.levels.peers, func(site int) bool { return k.isOlder(uint8(site)) }) || k.engine.CheckLevel(dotsLevel) != nil {
+		return false
+	}
+	shown := k.shown(name)
+	p.Fill(shown, k.partition.horizon.Settled, ledger.Latest)
+	return shown.Exists && p.Retime(k.dot(), shown.Deadline)
 }
 
 var nameLastID = []byte{datatype.TagLastID}

@@ -3,6 +3,8 @@ package merging
 import (
 	"strings"
 	"testing"
+
+	"hyperkv/internal/topology"
 )
 
 // rejoinCases have, for each type, what all sites share, what site 1 then does without site 3, and what site 3 does later without having
@@ -43,6 +45,29 @@ var absences = map[string]struct {
 		w.tells(shared + "; " + missed + "; settle")
 		w.sites[2].restoreTo(0)
 	}},
+	"empty beside settled values": {false, func(w *world, shared, missed string) {
+		w.share(shared+"; "+missed, true)
+		w.sites[2].restoreTo(0)
+	}},
+	"empty beside older sites": {false, func(w *world, shared, missed string) {
+		w.olderLevel, w.sites[0].isOlder, w.sites[1].isOlder = topology.SixthLevel, true, true
+		w.tells("3 SET {k}own v; " + shared + "; " + missed + "; settle")
+		w.sites[2].restoreTo(0)
+	}},
+	"left behind with settled values": {true, func(w *world, shared, missed string) {
+		w.share(shared, true)
+		w.settleWithout(w.sites[2], missed)
+	}},
+	"apart with settled values": {true, func(w *world, shared, missed string) {
+		w.share(shared, true)
+		w.settleWithout(w.sites[2], missed)
+		w.collectsAlone = w.sites[2]
+	}},
+	"new and alone beside settled values": {false, func(w *world, shared, missed string) {
+		w.share(shared+"; "+missed, true)
+		w.sites[2].restoreTo(0)
+		w.collectsAlone = w.sites[2]
+	}},
 	"restored": {true, func(w *world, shared, missed string) {
 		w.tells(shared + "; settle")
 		backup := len(w.sites[2].records)
@@ -53,11 +78,26 @@ var absences = map[string]struct {
 		w.tells(shared + "; settle")
 		w.settleWithout(w.sites[2], missed)
 	}},
-	"left behind with dots": {true, func(w *world, shared, missed string) {
-		w.retainsDots = true
+	"apart": {true, func(w *world, shared, missed string) {
 		w.tells(shared + "; settle")
 		w.settleWithout(w.sites[2], missed)
+		w.collectsAlone = w.sites[2]
 	}},
+}
+
+// share plays steps until they are stable. settles says that the sites drop their dots meanwhile, as beside an earlier release.
+func (w *world) share(steps string, settles bool) {
+	w.olderLevel = topology.SixthLevel
+	for _, s := range w.sites {
+		s.isOlder = settles
+	}
+	w.tells(steps + "; settle")
+	for _, s := range w.sites {
+		if s.isOlder = false; settles {
+			s.restart(0)
+		}
+	}
+	w.tells("sync")
 }
 
 // restoreTo starts the site again with so many of its first records.
@@ -79,7 +119,9 @@ func TestSettlingDoesNotChangeAMerge(t *testing.T) {
 	outcome := func(t *testing.T, before func(*world), own string) (*world, string) {
 		w := newWorld(t, seed, 3, "k", "{k}l")
 		before(w)
-		w.tells(at("3", own))
+		if w.tells(at("3", own)); w.collectsAlone != nil {
+			w.part(2, func() {})
+		}
 		shown := w.end()
 		for _, s := range w.sites {
 			shown["k"] += " " + s.ask("XREADGROUP", "GROUP", "g", "c", "STREAMS", "k", "0") + s.ask("XADD", "k", "NOMKSTREAM", "8", "f", "v")
@@ -99,7 +141,10 @@ func TestSettlingDoesNotChangeAMerge(t *testing.T) {
 					_, want[false] = outcome(t, func(w *world) { w.tells(shared + "; " + missed) }, own)
 					_, want[true] = outcome(t, func(w *world) { w.tells(shared + "; sync; " + missed) }, own)
 					for name, a := range absences {
-						if w, got := outcome(t, func(w *world) { a.play(w, shared, missed) }, own); got != want[a.hasShared] {
+						w, got := outcome(t, func(w *world) { a.play(w, shared, missed) }, own)
+						// A removal whose tombstone is collected loses to a PFADD, and cannot be told from an expiry.
+						needsTombstone := strings.Contains(shared, "PFADD") || strings.Contains(missed, "PEXPIREAT")
+						if got != want[a.hasShared] && (w.collectsAlone == nil || !needsTombstone) {
 							w.fail("%s: the keys are %s, want %s", name, got, want[a.hasShared])
 						}
 					}
@@ -115,7 +160,10 @@ func TestRejoiningSiteRemovesOnlyNodesThatItHasSeen(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				w := newWorld(t, 1, 3, "k")
 				a.play(w, `1 JSON.SET k $ {"a":1,"b":{"x":1},"c":1,"d":{"x":[1]},"l":[1,2]}`, `1 JSON.SET k $.a 2; 1 JSON.SET k $.b {"x":2}; 1 JSON.ARRAPPEND k $.l 3`)
-				w.tells(`3 JSON.DEL k $["a","b","c","d"]; 3 JSON.CLEAR k $.l; k = {"a":2,"b":{"x":2},"l":[3]}`)
+				if w.tells(`3 JSON.DEL k $["a","b","c","d"]; 3 JSON.CLEAR k $.l`); w.collectsAlone != nil {
+					w.part(2, func() {})
+				}
+				w.tells(`k = {"a":2,"b":{"x":2},"l":[3]}`)
 				w.finish()
 			})
 		}
@@ -142,87 +190,43 @@ func TestEmptySiteDeliversTheBacklogOfOtherSites(t *testing.T) {
 	w.finish()
 }
 
-// A restart loses the baselines.
-func TestRestoredSiteWithoutBaselinesRemovesOnlyWhatItNames(t *testing.T) {
+func TestRestoredSiteRemovesWhatItHasSeenAcrossRestarts(t *testing.T) {
 	w := newWorld(t, 1, 3, "k", "{k}l", "{k}m")
 	absences["restored"].play(w, "1 SADD k a b; 1 SADD {k}l a b; 1 SET {k}m a", "1 SADD k c; 1 SADD {k}l c")
 	w.tells("3 SREM k a; 3 DEL {k}l {k}m")
 	w.sites[2].restart(0)
-	w.tells("k = {b c}; {k}l = {a b c}; {k}m = nil")
+	w.tells("k = {b c}; {k}l = {c}; {k}m = nil")
 	w.finish()
 }
 
-func TestBaselinesAreBoundedAndEndWithTheIsolation(t *testing.T) {
-	w := newWorld(t, 1, 2, "k")
-	s := w.sites[0]
-	w.backlog = 2 * linkBacklogBytesMin
-	s.tick()
-	write := func() (bytes int) {
-		for i := range 3000 {
-			s.ask("SET", "{k}"+tokenName(i), "v")
-			s.ask("SET", "{k}"+tokenName(i), "w")
+func TestConvertedServerAddsNothingToItsCopyOfACounter(t *testing.T) {
+	w := newWorld(t, 1, 2, "k", "{k}h")
+	w.tells("1 INCRBY k 1000; 1 HINCRBY {k}h f 1000; settle")
+	s := w.sites[1]
+	s.stop()
+	s.records = nil
+	s.start(func() { w.tells("2 SET k 100; 2 HSET {k}h f 100") })
+	w.tells("2 INCR k; k = 1001; {k}h = {f=1000}")
+	w.finish()
+}
+
+func TestKeyWhoseTTLIsRenewedOutlivesSitesThatWereApart(t *testing.T) {
+	for _, renewer := range []string{"1", "3"} {
+		w := newWorld(t, 1, 3, "k", "{k}l", "{k}h")
+		w.tells("1 SET k v PX 100; 1 SADD {k}l a; 1 PEXPIRE {k}l 100; 1 HSETEX {k}h PX 100 FIELDS 1 f v; settle")
+		steps := at(renewer, "PEXPIREAT k 1800000090000, PERSIST {k}l, HPERSIST {k}h FIELDS 1 f")
+		if renewer == "1" {
+			steps += "; sync 1 2"
 		}
-		s.each(func(b *Book) { bytes += b.baselineBytes })
-		return bytes
-	}
-	if bytes := write(); bytes < w.backlog || bytes >= w.backlog+baselineKeyBytes+fingerprintBytes {
-		t.Errorf("an isolated site has %d bytes of baselines", bytes)
-	}
-	if w.tells("sync"); write() != 0 || s.baselines.usedBytes.Load() != 0 {
-		t.Error("a linked site has baselines")
-	}
-	s.each(func(b *Book) {
-		if b.createdKeys != 0 {
-			t.Errorf("a linked site counts %d created keys", b.createdKeys)
-		}
-	})
-	w.finish()
-}
-
-func TestShardWithAllWritesHasTheBaselinesOfAll(t *testing.T) {
-	w := newWorld(t, 1, 3, "k")
-	absences["restored"].play(w, "1 SADD k a b", "1 SADD k c")
-	for i := range 3 * linkBacklogBytesMin / baselineKeyBytes {
-		w.sites[2].ask("SET", "{k}"+tokenName(i), "v")
-		w.sites[2].ask("SET", "{k}"+tokenName(i), "w")
-	}
-	w.tells("3 DEL k; k = {c}")
-	w.finish()
-}
-
-func TestNewKeysLeaveBaselinesForOldKeys(t *testing.T) {
-	w := newWorld(t, 1, 3, "k", "{k}l")
-	absences["restored"].play(w, "1 SADD k a b", "1 SADD k c; 1 SADD {k}l c")
-	w.backlog = linkBacklogBytesMin
-	w.sites[2].tick()
-	for i := range 2 * w.backlog / createdKeyBytes {
-		w.sites[2].ask("SET", "{k}"+tokenName(i), "v")
-	}
-	w.tells("3 DEL k; 3 SADD {k}l g; 3 DEL {k}l; k = {c}; {k}l = {c}")
-	w.finish()
-}
-
-func TestShardKeepsItsShareOfBaselines(t *testing.T) {
-	w := newWorld(t, 1, 3, "k")
-	absences["restored"].play(w, "1 SADD k a b", "1 SADD k c")
-	s, others := w.sites[2], int64(1<<30)
-	s.baselines.usedBytes.Add(others)
-	w.tells("3 DEL k")
-	if used := s.baselines.usedBytes.Load(); used <= others {
-		t.Errorf("the budget has counted %d bytes", used-others)
-	}
-	w.tells("k = {c}")
-	w.finish()
-}
-
-func TestEndedBookGivesBackItsBaselines(t *testing.T) {
-	w := newWorld(t, 1, 2, "k")
-	defer w.close()
-	w.tells("1 SET k v")
-	s := w.sites[0]
-	before := s.baselines.usedBytes.Load()
-	if s.each((*Book).End); before == 0 || s.baselines.usedBytes.Load() != 0 {
-		t.Errorf("%d bytes of baselines have become %d", before, s.baselines.usedBytes.Load())
+		steps += "; wait 200; expire 1; expire 2; expire 3"
+		w.part(2, func() {
+			if steps != "" {
+				w.tells(steps)
+			}
+			steps = ""
+		})
+		w.tells("k = v until 90000; {k}l = {a}; {k}h = {f=v}")
+		w.finish()
 	}
 }
 
@@ -249,14 +253,13 @@ func TestRejoinThroughAPeerThatHasNotSettled(t *testing.T) {
 	w.finish()
 }
 
-func TestRetainedDotsDecideByTimeAndLeaveNoTombstones(t *testing.T) {
+func TestKeptDotsDecideByTimeAndLeaveNoTombstones(t *testing.T) {
 	w := newWorld(t, 1, 3, "k", "l", "gone")
-	w.retainsDots = true
 	w.tells("1 SADD l a b; 1 SET gone v; settle")
 	w.settleWithout(w.sites[2], "3 SET k stale; 1 SET k fresh; 1 SADD l a; 3 SREM l a b; 1 DEL gone; 2 INCR {k}n; 2 DEL {k}n; 2 SADD {k}s a; 2 SPOP {k}s")
 	var status Status
 	w.sites[0].each(func(b *Book) { status.Add(b.Status()) })
-	if status.Keys != 0 || status.Unsettled != 0 || status.Retained != 2 {
+	if status.Keys != 0 || status.Unsettled != 0 || status.Retained != 3 {
 		t.Errorf("site 1 has %+v", status)
 	}
 	w.sites[0].restart(0)
@@ -265,15 +268,28 @@ func TestRetainedDotsDecideByTimeAndLeaveNoTombstones(t *testing.T) {
 	w.finish()
 }
 
+func TestOlderSiteIsSentTheDeadlinesOfFieldsWithTheirValues(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	w.tells("1 HSET k f a; 1 HINCRBY k n 5; 1 HPEXPIREAT k 1800000090000 FIELDS 2 f n; settle")
+	older := w.addSite()
+	w.olderLevel, older.isOlder = topology.SixthLevel, true
+	w.tells("sync; 1 HINCRBY k n 1; sync")
+	if notes := older.describe("k"); strings.Contains(notes, "timed") {
+		t.Errorf("the older site has %s", notes)
+	}
+	w.tells("k = {f=a@[1800000090000] n=6@[1800000090000]}")
+	w.finish()
+}
+
 // The lost site has reported changes that never arrive.
 func TestLostSiteStallsNoHorizon(t *testing.T) {
-	for _, fate := range []string{"removed", "left behind", "left behind with dots"} {
+	for _, fate := range []string{"removed", "left behind"} {
 		w := newWorld(t, 1, 3, "k")
 		lost := w.sites[2]
 		w.tells("1 SET k a; sync; 3 SET k b")
 		w.carry(w.sites[0], lost, allSteps)
 		w.sites[0].advance(true)
-		if w.retainsDots = fate == "left behind with dots"; fate == "removed" {
+		if fate == "removed" {
 			lost.stop()
 			w.sites = w.sites[:2]
 		}
@@ -319,7 +335,7 @@ func TestSitesAgreeAfterARejoin(t *testing.T) {
 
 // A dot of life 0 stands for all earlier ones of its site, also for those that the site has lost.
 func TestEmptySiteThatRunsAloneClaimsNothingOfItsPast(t *testing.T) {
-	for _, peers := range [][]Peer{nil, {{Site: 2, LeftBehind: true}}, {{Site: 2, LeftBehind: true, RetainsDots: true}}} {
+	for _, peers := range [][]Peer{nil, {{Site: 2, LeftBehind: true}}} {
 		w := newWorld(t, 1, 2, "k", "{k}l")
 		w.tells("1 SADD k a; 1 SET {k}l v; settle")
 		s := w.sites[0]
@@ -333,23 +349,39 @@ func TestEmptySiteThatRunsAloneClaimsNothingOfItsPast(t *testing.T) {
 	}
 }
 
-// Lives are drawn at random, so one start in 63 has the life in which the data was written.
+// Lives are drawn at random, so a start may have the life in which the data was written.
 func TestEmptySiteMayDrawAnEarlierLife(t *testing.T) {
-	w := newWorld(t, 1, 2, "k")
+	w := newWorld(t, 1, 2, "k", "{k}n")
 	w.shardsMin = 3
 	s := w.sites[0]
-	for _, steps := range []string{"1 SADD k a; settle", "1 SADD k g; 1 SREM k g; k = {a}"} {
+	w.absent = []Peer{{Site: 9}} // which never confirms a life
+	for _, steps := range []string{"1 SADD k a; 1 INCR {k}n; sync", "1 SADD k g; 1 SREM k g; 1 INCR {k}n; k = {a}; {k}n = 2"} {
 		s.lives = 0
 		s.restoreTo(0)
 		w.tells(steps)
 	}
+	w.absent = nil
 	w.finish()
 }
 
-// The sites sweep their tombstones at different times, and not all of them retain all the time.
-func TestSitesAgreeWhileTheyRetainDots(t *testing.T) {
+// Two new sites have the IDs of lost ones, and confirm each other's lives. Then the third of the old sites is added.
+func TestNewSitesClaimNothingOfTheLostOnes(t *testing.T) {
+	w := newWorld(t, 1, 3, "k", "{k}l")
+	w.tells("1 SADD k a; 2 SET {k}l v; settle; 1 SADD k b; settle")
+	all := w.sites
+	all[0].restoreTo(0)
+	all[1].restoreTo(0)
+	w.sites = all[:2]
+	w.tells("1 SADD k c; 2 SADD k d; settle; 1 SADD k e; settle")
+	w.sites = all
+	w.tells("k = {a b c d e}; {k}l = v")
+	w.finish()
+}
+
+// The sites sweep their tombstones at different times, and settle dots only some of the time.
+func TestSitesAgreeWhileAnOlderOneComesAndGoes(t *testing.T) {
 	eachStory(t, storyKeys, func(w *world) {
-		w.absent = []Peer{{Site: 9, LeftBehind: true, RetainsDots: true}}
+		w.olderLevel = topology.SixthLevel
 		from, busy := w.someCommands(), 1+w.random.IntN(4)
 		if w.random.IntN(5) == 0 {
 			from = documentCommands
@@ -357,7 +389,9 @@ func TestSitesAgreeWhileTheyRetainDots(t *testing.T) {
 		for range 300 {
 			switch n := w.random.IntN(80); {
 			case n == 0:
-				w.absent[0].RetainsDots = w.random.IntN(3) > 0
+				s := w.sites[0]
+				s.isOlder = !s.isOlder
+				s.restart(0)
 			case n < 4:
 				w.expireAll()
 				w.agree()
@@ -368,7 +402,6 @@ func TestSitesAgreeWhileTheyRetainDots(t *testing.T) {
 			}
 		}
 		w.expireAll()
-		w.absent = nil
 		w.end()
 	})
 }

@@ -9,10 +9,10 @@ import (
 // A Peer is another site.
 type Peer struct {
 	Site int
-	// LeftBehind says that it has been silent for so long that changes settle without it.
+	// LeftBehind says that it has been silent for so long that tombstones are collected without it.
 	LeftBehind bool
-	// RetainsDots says that only tombstones go without a site that is left behind: see retain.go.
-	RetainsDots bool
+	// IsRelayed says that only other sites hear it.
+	IsRelayed bool
 }
 
 // Tick lets the links find what is to be said without a change of this site. It is called some times a second.
@@ -21,7 +21,6 @@ func (b *Book) Tick(backlogBytes int) {
 	b.trimScratch()
 	b.followPolicy()
 	b.backlogBytes = backlogBytes
-	b.boundBaselines()
 	for _, o := range b.outlets {
 		o.tick()
 	}
@@ -31,43 +30,62 @@ func (b *Book) Tick(backlogBytes int) {
 	}
 }
 
-// Advance moves the horizons by one step, as far as the reports of all other sites allow. A change is settled three
+// Advance moves the horizons by one step, as far as the reports of all other sites allow. A change is stable three
 // steps after all have it. With a step a second, that is after a log with everysec has made it durable everywhere.
 func (b *Book) Advance(peers []Peer) {
 	b.countCatchUp()
-	if b.retention.follow(peers) {
-		b.sweepWanted = true
-	}
-	reports, quiet := make([]ledger.Report, len(peers)), true
+	b.followPeers(peers)
+	reports, quiet := make([]ledger.Report, len(b.present)), true
 	for _, p := range b.mine {
 		if p.writer.Life() != 0 && b.hasAllOwnChanges(p, peers) {
 			b.beginLifeZero(p)
 		}
-		if p.horizon.Settled.Covers(p.seen) && p.progress.Closed.Covers(p.seen.Of(b.site)) {
+		if b.isStable(p) {
 			continue
 		}
-		for i, peer := range peers {
-			known := p.report(uint8(peer.Site))
-			if reports[i] = (ledger.Report{Site: uint8(peer.Site)}); known != nil {
+		for i, site := range b.present {
+			known := p.report(site)
+			if reports[i] = (ledger.Report{Site: site}); known != nil {
 				reports[i] = *known
 			}
-			reports[i].LeftBehind = peer.LeftBehind && !peer.RetainsDots
 		}
 		closed := slices.Clone(p.progress.Closed)
-		if p.progress.Advance(&p.horizon, b.site, p.seen, reports) {
+		if p.progress.Advance(&p.horizon, b.site, p.seen, reports, b.settles) {
 			b.risen(p)
 		}
 		if !slices.Equal(closed, p.progress.Closed) {
 			p.closed.AddAll(p.progress.Closed)
 			p.news++
 		}
-		b.advanceTombstones(p, reports)
-		quiet = quiet && b.isCollected(p)
+		quiet = quiet && p.horizon.Stable.Covers(p.seen)
 	}
-	// A sweep meets all that is not settled too, so with one at each step it would meet each note three times.
-	if b.sweepSteps++; b.sweep == nil && b.sweepWanted && (quiet || b.sweepSteps >= 3 && b.isSweepDue()) && !b.retentionDelaysSweep() {
-		b.sweep, b.sweepWanted, b.sweepSteps = new(ledgerWalk), false, 0
+	b.considerSweep(quiet)
+}
+
+// followPeers takes in which peers are present, and whether dots are settled. An older site collects its metadata only by settling, for
+// which all sites have to close their runs. That stops while a peer is left behind, so that the peer's changes merge by their dots.
+func (b *Book) followPeers(peers []Peer) {
+	b.present, b.relayed = b.present[:0], b.relayed[:0]
+	for _, peer := range peers {
+		if !peer.LeftBehind {
+			b.present = append(b.present, uint8(peer.Site))
+		}
+		if peer.IsRelayed {
+			b.relayed = append(b.relayed, uint8(peer.Site))
+		}
 	}
+	b.settles = len(b.present) == len(peers) && slices.ContainsFunc(b.present, b.isOlder)
+}
+
+// isOlder reports whether a site has named a feature level below dotsLevel.
+func (b *Book) isOlder(site uint8) bool {
+	named := b.levels.named[site]
+	return named != 0 && named < dotsLevel
+}
+
+// isStable reports whether the horizon of a partition has nothing left to take in.
+func (b *Book) isStable(p *partition) bool {
+	return p.horizon.Stable.Covers(p.seen) && (!b.settles || p.horizon.Settled.Covers(p.seen) && p.progress.Closed.Covers(p.seen.Of(b.site)))
 }
 
 // hasAllOwnChanges reports whether all peers confirm that they have no change of this site that is lost here. A site cannot know that
@@ -79,23 +97,13 @@ func (b *Book) hasAllOwnChanges(p *partition, peers []Peer) bool {
 	})
 }
 
-// beginLifeZero also takes a dot that stands for the site's other lives, so that they leave all vectors. A later start may draw
-// one of them again, after the loss of its data.
+// beginLifeZero also takes a dot that stands for the site's other lives, so that they leave all vectors.
 func (b *Book) beginLifeZero(p *partition) {
-	p.begin(ledger.WriterOf(b.site, 0))
-	if slices.ContainsFunc(p.seen, func(d ledger.Dot) bool { return d.Site() == b.site && d.Writer() != p.writer }) {
+	p.begin(ledger.WriterOf(b.site, 0), b.engine.NowMillis())
+	if slices.ContainsFunc(p.seen, func(s ledger.Span) bool { return s.Last.Site() == b.site && s.Last.Writer() != p.writer }) {
 		p.nextDot(b.engine.NowMillis())
-		b.store(p)
 	}
-}
-
-// While writes go on, a sweep waits until the entries that it could remove have 1/sweepParts of the size of the data, or for
-// sweepStepsMax. Meanwhile keys that are written again and again replace their entries in place.
-const sweepParts, sweepStepsMax = 32, 60
-
-func (b *Book) isSweepDue() bool {
-	s := b.Status()
-	return b.sweepSteps >= sweepStepsMax || s.UnsettledBytes*sweepParts > b.reader.DataBytes()-s.Bytes
+	b.store(p)
 }
 
 // risen is called when the horizon of a partition has.
@@ -103,19 +111,5 @@ func (b *Book) risen(p *partition) {
 	p.risen++
 	p.news++
 	b.store(p)
-	b.sweepWanted = true
-}
-
-// Sweep removes some of what is settled from the ledger, and says whether there is more.
-func (b *Book) Sweep() (more bool) {
-	if b.sweep == nil {
-		return false
-	}
-	if b.sweep.step(b, func(p *partition, n *noted) { n.forgotten = n.within(p.horizon.Settled) || b.retention.sweeps(p, n) }) {
-		return true
-	}
-	b.sweep = nil
-	b.shard.DropLedger(false)
-	b.retention.endSweep(b.Status().UnsettledBytes)
-	return false
+	b.sweeps.wanted = true
 }

@@ -14,14 +14,14 @@ import (
 // Status is how a Book is at present.
 type Status struct {
 	Counts
-	// Keys is how many entries of the ledger wait to be settled, and Bytes what all of it occupies.
+	// Keys is at most how many entries of the ledger wait for a sweep, and Bytes what all of it occupies.
 	Keys  int
 	Bytes int64
-	// UnsettledBytes is what those entries occupy: the part of Bytes that settling frees.
+	// UnsettledBytes is about what those entries occupy.
 	UnsettledBytes int64
-	// Unsettled is how many partitions have changes that are not, and Awaited how many are to be taken whole.
+	// Unsettled is how many partitions have changes that are not stable, and Awaited how many are to be taken whole.
 	Unsettled, Awaited int
-	// Retained is how many entries the last sweep has kept for sites that are left behind. They count in UnsettledBytes, but not in Keys.
+	// Retained is how many notes of live values the last sweep has kept.
 	Retained int
 }
 
@@ -41,15 +41,14 @@ func (c *Counts) add(other Counts) {
 // Status is the present one.
 func (b *Book) Status() Status {
 	s := Status{Counts: b.counts}
-	for number, db := range b.shard.LedgerDatabases() {
-		if s.Bytes += db.Bytes(); (number-shard.LedgerFirst)%shard.LedgerTables <= membersTable {
-			s.Keys, s.UnsettledBytes = s.Keys+db.Len(), s.UnsettledBytes+db.Bytes()
-		}
+	for _, db := range b.shard.LedgerDatabases() {
+		s.Bytes += db.Bytes()
 	}
-	s.Retained = min(b.retention.swept.entries, s.Keys)
-	s.Keys -= s.Retained
+	entries, bytes := b.noteTables()
+	s.Keys, s.Retained = min(b.sweeps.last.waiting+b.sweeps.written, entries), b.sweeps.last.kept
+	s.UnsettledBytes = max(bytes-b.sweeps.keptBytesFor(b.reader.DataBytes()-s.Bytes), 0)
 	for _, p := range b.mine {
-		if !b.isCollected(p) {
+		if !b.isStable(p) {
 			s.Unsettled++
 		}
 		if p.awaited != nil || b.expectsOffer(p) {
@@ -59,7 +58,17 @@ func (b *Book) Status() Status {
 	return s
 }
 
-// expectsOffer reports whether a site that is linked both ways has reported settled changes which the partition lacks. The offer
+// noteTables measures the tables of heads and members.
+func (b *Book) noteTables() (entries int, bytes int64) {
+	for number, db := range b.shard.LedgerDatabases() {
+		if (number-shard.LedgerFirst)%shard.LedgerTables <= membersTable {
+			entries, bytes = entries+db.Len(), bytes+db.Bytes()
+		}
+	}
+	return entries, bytes
+}
+
+// expectsOffer reports whether a site that is linked both ways has reported a floor which the partition lacks. The offer
 // follows that site's search of its ledger, which may take long.
 func (b *Book) expectsOffer(p *partition) bool {
 	return slices.ContainsFunc(b.outlets, func(o *Outlet) bool {
@@ -86,7 +95,7 @@ const describedMembersMax = 100
 func (b *Book) Describe(database int, name []byte) []string {
 	p := b.partitions[slot.PartitionOf(name)]
 	k := b.open(database, name, p)
-	lines := []string{fmt.Sprintf("partition %d seen %v settled %v", p.number, p.seen, p.horizon.Settled)}
+	lines := []string{fmt.Sprintf("partition %d seen %v settled %v", p.number, p.seen, p.horizon.Stable)}
 	k.fillText()
 	lines = describe(describe(lines, "text", &k.head.Text), "deadline", &k.head.Deadline)
 	for _, d := range k.head.Clears {
@@ -110,7 +119,9 @@ func (b *Book) Describe(database int, name []byte) []string {
 func describe(lines []string, what string, p *ledger.Place) []string {
 	for _, w := range p.Writes {
 		line := what + [...]string{ledger.Holds: " written", ledger.Gone: " removed", ledger.Expired: " expired"}[w.State] + " by " + w.Dot.String()
-		if len(w.Value) > 0 {
+		if w.State == ledger.Retimed && len(w.Value) > 0 {
+			line = what + " timed by " + w.Dot.String()
+		} else if len(w.Value) > 0 {
 			line += fmt.Sprintf(" %.64q", w.Value)
 		}
 		if w.Deadline != 0 {

@@ -39,7 +39,6 @@ func tellStory(t *testing.T, seed uint64, keys []string, tell func(w *world)) {
 		if seed%5 == 0 {
 			w.backlog = 40
 		}
-		w.retainsDots = seed%7 < 4
 		if seed%3 == 0 {
 			w.searchInWaves()
 		}
@@ -261,6 +260,28 @@ func (w *world) leaveBehind(away *site, work func()) {
 	w.settle(others...)
 	for _, s := range others {
 		delete(s.dropped, away)
+	}
+}
+
+// part takes the first sites and the others out of each other's peers for some work.
+func (w *world) part(first int, work func()) {
+	w.tell("the first %d sites part from the others", first)
+	groups := [][]*site{w.sites[:first], w.sites[first:]}
+	for _, a := range groups[0] {
+		for _, b := range groups[1] {
+			w.cut(a, b)
+			w.cut(b, a)
+			a.dropped[b], b.dropped[a] = true, true
+		}
+	}
+	for range 30 {
+		work()
+	}
+	for _, group := range groups {
+		w.settle(group...)
+		for _, s := range group {
+			clear(s.dropped)
+		}
 	}
 }
 

@@ -168,7 +168,7 @@ func (in *Inlet) mergeOrReplace(k *key, theirs *keyMessage, x meeting) {
 			k.drop(table)
 		}
 		k.headLoaded, k.partition.repair = false, pacing{}
-		x.Mine, x.healing, x.rejoin = nil, false, rejoinOf(nil, in.message.horizon.Settled)
+		x.Mine, x.healing, x.keepsOwn, x.rejoin = nil, false, false, rejoinOf(nil, k.partition, &in.message)
 	}
 	k.mergeWhole(theirs, x)
 }
@@ -199,7 +199,7 @@ func (o *Outlet) loadToSend(p *partition) (ok bool) {
 // mayLeaveOut is the condition of step 4. A key that a whole partition lacks is removed, unless the receiver is new.
 func (o *Outlet) mayLeaveOut(k *key) bool {
 	p, to := k.partition, o.peers[k.partition.number]
-	if to.nextKind(p) == kindWhole && slices.ContainsFunc(to.seen, func(d ledger.Dot) bool { return p.seen.Last(d.Site()) > 0 }) {
+	if to.nextKind(p) == kindWhole && slices.ContainsFunc(to.seen, func(s ledger.Span) bool { return p.seen.Last(s.Last.Site()) > 0 }) {
 		return false
 	}
 	return !slices.ContainsFunc(k.levels.peers, func(site int) bool { return uint8(site) != o.site && k.mayBeAt(uint8(site)) })

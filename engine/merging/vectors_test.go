@@ -35,6 +35,13 @@ var vectors = []struct{ name, steps string }{
 	{"StableDotGoesAndNothingReturns", "1 SADD k a x; 2 SADD k a x; sync 1 3; 1 SREM k x; sync 2 3; 2 SREM k x; k = {a}"},
 	{"fields of both stay", "1 HSET k f a; 2 HSET k g b; 3 HSET k f c; k = {f=c g=b}"},
 	{"fields count", "1 HINCRBY k f 1; 2 HINCRBY k f 2; k = {f=3}; 1 HDEL k f; 2 HINCRBYFLOAT k f 0.5; k = {f=0.5}"},
+	{"increments of a field add up beside its deadline", "1 HINCRBY k f 1; sync; 1 HINCRBY k f 10; 1 HPEXPIREAT k 1800000090000 FIELDS 1 f; 2 HINCRBY k f 100; " +
+		"2 HPEXPIREAT k 1800000050000 FIELDS 1 f; k = {f=111@[1800000090000]}"},
+	{"HSET wins over a later HEXPIRE", "1 HSET k f a; sync; 1 HSET k f b; 2 HPEXPIREAT k 1800000090000 FIELDS 1 f; k = {f=b}"},
+	{"HDEL wins over HEXPIRE", "1 HSET k f a; 1 HINCRBY k n 1; 1 HSET k g a; sync; 1 HDEL k f n; 2 HPEXPIREAT k 1800000090000 FIELDS 2 f n; k = {g=a}; 3 HINCRBY k n 1; k = {g=a n=1}"},
+	{"HPERSIST wins over HEXPIRE", "1 HSETEX k PX 900 FIELDS 1 f a; sync; 1 HPERSIST k FIELDS 1 f; 2 HPEXPIRE k 50 FIELDS 1 f; k = {f=a}"},
+	{"a field outlives its expiry at another site", "1 HINCRBY k f 5; 1 HSET k g a; 1 HPEXPIRE k 20 FIELDS 2 f g; sync; 2 HPEXPIREAT k 1800000090000 FIELDS 2 f g; wait 30; expire 1; " +
+		"sync; k = {f=5@[1800000090000] g=a@[1800000090000]}"},
 	{"the deadline of a field goes with its write", "1 HSET k f a g b; sync; 2 HPEXPIRE k 20 FIELDS 1 f; sync; wait 30; expire 3; k = {g=b}"},
 	{"a member that has expired is added again", "1 SADD k a b; 1 SPEXPIRE k 10 MEMBERS 1 b; sync; wait 20; 1 SADD k c b → 2; k = {a b c}"},
 	{"scores that follow each other", "1 ZADD k 1.1 x; sync; 2 ZADD k 1.2 y; k = [[x 1.1] [y 1.2]]"},

@@ -79,8 +79,8 @@ type noted struct {
 	named
 	head  ledger.Head
 	place ledger.Place
-	// forgotten is set by who visits it, to have it removed.
-	forgotten bool
+	// Who visits it sets forgotten to have it removed, and kept to say that other sites have it: see unsent.go.
+	forgotten, kept bool
 }
 
 func (n *noted) dots(yield func(ledger.Dot) bool) {
@@ -132,7 +132,11 @@ func (w *ledgerWalk) stepHeads(b *Book, visit func(*partition, *noted)) {
 	var digits [keyspace.IntTextBytes]byte // a dot may look like a number
 	w.over = w.next(b, func(e keyspace.Entry) bool {
 		n.key, n.member = e.Key(), nil
-		return w.meet(b.partitions[slot.PartitionOf(n.key)], n.head.Load(e.Text(digits[:0])), visit)
+		forgotten := w.meet(b.partitionOf(n.key), n.head.Load(e.Text(digits[:0])), visit)
+		if n.kept && b.isCache {
+			e.SetAccess(0)
+		}
+		return forgotten
 	})
 	if db := b.reader.DBAt(w.database); len(w.keys) > 0 {
 		for _, key := range w.keys {
@@ -152,12 +156,14 @@ func (w *ledgerWalk) stepMembers(b *Book, visit func(*partition, *noted)) (met i
 	n.key = w.keys[len(w.keys)-1]
 	k := b.open(n.database, n.key, b.partitions[slot.PartitionOf(n.key)])
 	var forgotten [][]byte
+	kept := false
 	if h, ok := k.members(); ok {
 		w.memberCursor = h.Scan(w.memberCursor, stepKeys, func(name, stored object.Element) {
 			n.member = k.keepElement(name)
 			if met++; w.meet(k.partition, n.place.Load(k.keepElement(stored)), visit) {
 				forgotten = append(forgotten, n.member)
 			}
+			kept = kept || n.kept
 		})
 	} else {
 		w.memberCursor = 0
@@ -166,6 +172,9 @@ func (w *ledgerWalk) stepMembers(b *Book, visit func(*partition, *noted)) (met i
 		k.dropMembers(forgotten...)
 		k.unmark() // under LRM the change has set the access word
 	}
+	if kept && b.isCache {
+		k.markUnsent(false)
+	}
 	if w.memberCursor == 0 {
 		w.keys = w.keys[:len(w.keys)-1]
 	}
@@ -173,7 +182,7 @@ func (w *ledgerWalk) stepMembers(b *Book, visit func(*partition, *noted)) (met i
 }
 
 func (w *ledgerWalk) meet(p *partition, err error, visit func(*partition, *noted)) (forgotten bool) {
-	if w.err, w.noted.forgotten = cmp.Or(w.err, err), false; err == nil && p != nil {
+	if w.err, w.noted.forgotten, w.noted.kept = cmp.Or(w.err, err), false, false; err == nil && p != nil {
 		visit(p, &w.noted)
 	}
 	return w.noted.forgotten

@@ -74,9 +74,9 @@ type world struct {
 	// policy makes the sites caches, with more memory than they need: see evict.
 	policy    string
 	shardsMin int
-	// retainsDots is how sites leave others behind: see retain.go.
-	retainsDots bool
-	absent      []Peer // further peers, which never connect
+	absent    []Peer // further peers, which never connect
+	// collectsAlone is a site that is to collect its tombstones before it meets the others.
+	collectsAlone *site
 	// learnsLevels makes sites begin without the levels of the others.
 	learnsLevels bool
 	story        []string
@@ -93,8 +93,6 @@ type site struct {
 	books   []*Book
 	dropped map[*site]bool // whom it has left behind
 	lives   uint64
-	// baselines is the budget of the books.
-	baselines *BaselineBudget
 	// firstRelease makes the site merge as the first release did, from its next start on.
 	firstRelease bool
 	// isOlder makes the site's links those of a release with the world's olderLevel.
@@ -197,11 +195,11 @@ func (s *site) start(before func()) {
 	if s.client, _ = s.engine.NewClient(); before != nil {
 		before()
 	}
-	s.books, s.baselines = nil, new(BaselineBudget)
+	s.books = nil
 	for _, sh := range set.Shards {
 		sh.Do(func() {
 			var b *Book
-			b, err = Open(s.engine, sh, Options{Site: s.number, Random: s.newLife(), Baselines: s.baselines, Log: slog.New(slog.NewTextHandler(&s.log, nil)),
+			b, err = Open(s.engine, sh, Options{Site: s.number, Random: s.newLife(), Log: slog.New(slog.NewTextHandler(&s.log, nil)),
 				Has: func(p int) bool { return s.used.Has(p) && p*len(set.Shards)/slot.Partitions == sh.Index }})
 			s.books = append(s.books, b)
 		})
@@ -213,10 +211,10 @@ func (s *site) start(before func()) {
 	s.tellOfPeers()
 }
 
-// newLife is never one that the site has had, as chance has it nearly always.
+// newLife is often one that the site has had.
 func (s *site) newLife() uint64 {
 	s.lives++
-	return s.lives
+	return s.lives<<16*(ledger.AdoptingLife-1) + s.lives/4%3
 }
 
 func (s *site) record(_ []*shard.Shard, effects []shard.Effect) {
@@ -461,7 +459,7 @@ func (s *site) advance(sweeps bool) {
 	peers := slices.Clone(s.absent)
 	for _, other := range s.sites {
 		if other != s {
-			peers = append(peers, Peer{Site: other.number, LeftBehind: s.dropped[other], RetainsDots: s.retainsDots})
+			peers = append(peers, Peer{Site: other.number, LeftBehind: s.dropped[other]})
 		}
 	}
 	s.tell("site %d advances", s.number)

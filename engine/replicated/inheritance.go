@@ -99,6 +99,11 @@ func (d *Dataset) bringData() error {
 	} else if _, err := data.Play(d.ctx); err != nil {
 		return fmt.Errorf("%w; \"hyperkv check %s\" says what is there", err, shell.QuoteAbs(d.o.Config.DataDir))
 	}
+	if t := d.node.Topology(); inheritsAsSite(t) && site == 0 && e.IsSiteCopy.Load() {
+		if err := d.o.Config.RefusalOfSiteCopy(); err != nil {
+			return err
+		}
+	}
 	users, level, err := d.inheritedUsers(e)
 	if err != nil {
 		return err

@@ -49,7 +49,7 @@ var Family = engine.Family{Name: "crdt", Commands: []engine.Command{{
 	Name: "CRDT.DEBUG", Arity: 2, Run: debug, Keys: engine.OneKey("RO access"),
 	Flags: engine.Admin | engine.Read | engine.NoScript, Categories: "-crdt",
 	Summary: "Returns the CRDT metadata of a key as readable lines.",
-	Since:   since, Complexity: "O(N) with the members that are not settled", Syntax: "key",
+	Since:   since, Complexity: "O(N) with the members", Syntax: "key",
 }}}
 
 const (

@@ -153,7 +153,9 @@ func Begin(e *engine.Engine, o Options) *Cut {
 			o.AtCut(c)
 		}
 		if o.Shards == nil {
-			cut.keyless.Bytes = keyless.Of(e).Block(o.Native)
+			beside := keyless.Of(e)
+			beside.IsSiteCopy = beside.IsSiteCopy || e.Shards.Router.ByPartition() && !o.Ledger
+			cut.keyless.Bytes = beside.Block(o.Native)
 		}
 	})
 	cut.pace = newPace(len(cut.takers), e.Activity)

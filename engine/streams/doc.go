@@ -21,6 +21,7 @@
 //	idempotent.go XADD's IDMP and IDMPAUTO, XCFGSET and XIDMPRECORD
 //	release.go   XNACK
 //	readclaim.go XREADGROUP's CLAIM
+//	late.go      entries of other sites that arrive behind a group's position
 //	info.go      XINFO
 //	id.go        IDs among the arguments and in replies
 package streams

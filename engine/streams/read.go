@@ -78,6 +78,8 @@ type reading struct {
 	pinned map[int]object.StreamID
 	// pinnedClaims has how many entries it may claim, if those are fewer than it could.
 	pinnedClaims map[int]int64
+	// late has, by key, what late.go has yet to deliver.
+	late map[string]lateEntries
 }
 
 // from is behind which ID the entries of a stream are asked for; the last ID for those
@@ -324,11 +326,12 @@ func xreadgroup(c *shard.Call) error {
 		if err := checkQuota(c, &g, r.consumer, r.streams, r.fresh(i) && !r.noAck); err != nil {
 			return err
 		}
+		hasLate := r.findLate(c, i, &s, &g)
 		if s.Paged() {
 			r.pin(c, i, &s, &g)
 		}
 		_, isShort := r.pinnedClaims[i]
-		waits = waits && r.fresh(i) && !isShort && !unread(&s, &g) && len(r.claimable(c, &g, 1, nil)) == 0
+		waits = waits && r.fresh(i) && !hasLate && !isShort && !unread(&s, &g) && len(r.claimable(c, &g, 1, nil)) == 0
 	}
 	if waits {
 		r.see(c)
@@ -368,7 +371,7 @@ func xreadgroup(c *shard.Call) error {
 					claimed = r.claimable(c, &g, cmp.Or(n, r.count), nil)
 				}
 			}
-			if until := r.pinnedUntil(i); len(claimed) > 0 || unread(&s, &g) && g.LastID().Less(until) {
+			if until := r.pinnedUntil(i); len(claimed)+len(r.late[string(key)].ids) > 0 || unread(&s, &g) && g.LastID().Less(until) {
 				reply.begin(key)
 				r.deliver(&d, &s, claimed, until)
 				c.CountChanges(1)
@@ -408,7 +411,7 @@ func (r *reading) takesMore(w *resp.Writer, entries int64) bool {
 func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.StreamPending, until object.StreamID) {
 	w := d.c.Reply
 	at := w.Deferred()
-	n := d.claim(s, claimed, r.replyEnd)
+	n := r.deliverLate(d, s, d.claim(s, claimed, r.replyEnd))
 	if n > 0 && (!r.takesMore(w, n) || !unread(s, d.group)) {
 		w.SetArray(at, int(n))
 		d.flush()
@@ -418,11 +421,7 @@ func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.St
 	from, _ := d.group.LastID().Next()
 	s.Range(from, until, func(e *object.StreamEntry) bool {
 		d.group.Deliver(e.ID)
-		if r.claims {
-			replyClaimedEntry(w, e, 0, 0)
-		} else {
-			replyEntry(w, e)
-		}
+		r.replyNew(w, e)
 		if !r.noAck {
 			d.add(e.ID, d.c.Clock, 1)
 			d.to.SetActive(d.c.Clock)
@@ -436,6 +435,15 @@ func (r *reading) deliver(d *delivery, s *object.StreamView, claimed []object.St
 		return
 	}
 	d.c.Effect(wordXGroup, wordSetID, d.key, r.group, idText(d.c, d.group.LastID()), wordEntriesRead, d.c.Int(d.group.Read()))
+}
+
+// replyNew answers an entry that is delivered for the first time.
+func (r *reading) replyNew(w *resp.Writer, e *object.StreamEntry) {
+	if r.claims {
+		replyClaimedEntry(w, e, 0, 0)
+	} else {
+		replyEntry(w, e)
+	}
 }
 
 // history answers what is pending for the consumer up to an ID, which counts as delivered once

@@ -37,6 +37,9 @@ func setWith(c *shard.Call) error {
 		e = c.DB.LookupWrite(key)
 	}
 	met, err := o.met(e)
+	if met && o.when != always && !e.Exists() {
+		err = c.AbsenceRefusal(key)
+	}
 	if err != nil {
 		return err
 	}
@@ -158,6 +161,9 @@ func msetex(c *shard.Call) error {
 		for i := 0; i < len(pairs); i += 2 {
 			if c.DB.Shallow().LookupWrite(pairs[i]).Exists() != (o.when == ifPresent) {
 				return c.Reply.Int(0)
+			}
+			if err := c.AbsenceRefusal(pairs[i]); err != nil && o.when == ifAbsent {
+				return err
 			}
 		}
 	}

@@ -251,6 +251,9 @@ func setnx(c *shard.Call) error {
 	if c.DB.Shallow().LookupWrite(key).Exists() {
 		return c.Reply.Int(0)
 	}
+	if err := c.AbsenceRefusal(key); err != nil {
+		return err
+	}
 	c.DB.Set(key, value, 0)
 	c.Event(shard.EventString, "set", key)
 	c.Effect(wordSet, key, value)
@@ -364,6 +367,9 @@ func msetnx(c *shard.Call) error {
 	for i := 0; i < len(pairs); i += 2 {
 		if c.DB.Shallow().LookupWrite(pairs[i]).Exists() {
 			return c.Reply.Int(0)
+		}
+		if err := c.AbsenceRefusal(pairs[i]); err != nil {
+			return err
 		}
 	}
 	setPairs(c, pairs, 0)

@@ -112,7 +112,7 @@ func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 		if beside = keyless.Of(e); e.Shards.Router.Clustered() {
 			beside.Indexes = nil // the topology has them
 		}
-		state.Version = stateVersionOf(beside)
+		state.Version, state.IsSiteCopy = stateVersionOf(beside), beside.IsSiteCopy
 	})
 	for left := slices.Clone(e.Shards.Shards); len(left) > 0; runtime.Gosched() {
 		left = slices.DeleteFunc(left, func(sh *shard.Shard) bool {

@@ -31,6 +31,8 @@ type State struct {
 	// Shards is shard.Checkpoint.Shards.
 	Shards     map[uint64]int `json:"shards,omitempty"`
 	LastNumber uint64         `json:"last_number"`
+	// IsSiteCopy is that of keyless.State.
+	IsSiteCopy bool `json:"site_copy,omitempty"`
 	Place
 }
 

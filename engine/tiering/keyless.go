@@ -44,6 +44,7 @@ func stateVersionOf(s keyless.State) int {
 
 // readKeyless reads what belongs to the checkpoint of a state.
 func readKeyless(r backend.Reader, state *State) (s keyless.State, err error) {
+	s.IsSiteCopy = state.IsSiteCopy
 	if _, err = readJSON(r, librariesKey, &s.Libraries); err != nil || state.Version < stateVersionIndexed {
 		return s, err
 	}

@@ -179,6 +179,11 @@ func zincrby(c *shard.Call) error {
 }
 
 func (a *addition) run(c *shard.Call, p *shard.Portion) error {
+	if a.nx {
+		if err := c.AbsenceRefusal(c.Key()); err != nil {
+			return err
+		}
+	}
 	z, key, err := openForWrite(c, c.Key(), p)
 	if err != nil {
 		return err

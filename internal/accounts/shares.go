@@ -80,11 +80,10 @@ var (
 	// AcceptedIndexes is wide because a transaction is accepted whole, and because an index grows with the number of shards.
 	AcceptedIndexes = share(Indexes, 2, 0, 0, never, "as a part of a tenant's quota: how far the index of accepted documents may exceed that")
 
-	RetainedMetadata = share(Metadata, 32, 0, 0, never, "metadata that a site retains for an absent peer, however full it is")
-	MetadataRoom     = share(Metadata, 2, 0, 0, never, "usage up to which a site retains more, and a tenant's metadata may exceed its quota")
-	CacheMetadata    = share(Metadata, 2, 0, 0, never, "metadata at which a cache leaves a silent site behind; half as much while another is heard")
-	ExchangedValue   = share(Metadata, 2, 0, 0, never, "metadata and buffers for exchanging all members of one filter or sketch between sites")
-	ReturningPeer    = share(Metadata, 6, 32*mib, 0, evicting, "metadata that evicts nothing after a peer's return")
+	MetadataRoom   = share(Metadata, 2, 0, 0, never, "usage up to which a tenant's metadata may exceed its quota")
+	CacheMetadata  = share(Metadata, 2, 0, 0, never, "metadata at which a cache leaves a silent site behind; half as much while another is heard")
+	ExchangedValue = share(Metadata, 2, 0, 0, never, "metadata and buffers for exchanging all members of one filter or sketch between sites")
+	ReturningPeer  = share(Metadata, 6, 32*mib, 0, evicting, "metadata that evicts nothing after a peer's return")
 
 	ReadAhead    = share(Clients, 64, 0, 0, never, "client memory above which less input is read ahead")
 	CacheInput   = share(Clients, 8, 0, 0, never, "input behind unread replies, in a full cache")

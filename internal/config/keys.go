@@ -301,8 +301,10 @@ func ownKeys() []Key {
 			Meaning: "Use mutual TLS between sites, with certificates signed by tls_ca."},
 		{Name: "site_backlog", Section: secSites, Default: "16mb", syntax: size{max: math.MaxInt32},
 			Meaning: "Maximum bytes of changed key names queued per link. A cache or a site with a storage backend also keeps the links to one peer within 1/16 of max_memory, or 4 MiB. On overflow, the link reconnects and scans the CRDT metadata."},
+		{Name: "site_accept_copy", Section: secSites, Default: "no", Immutable: true, syntax: yesNo{},
+			Meaning: "Let a server become a site although its data is a copy of a site without CRDT metadata, such as a replica's backup. Its keys then replace those of the other sites."},
 		{Name: "peer_max_lag", Section: secSites, Default: "86400", syntax: fineSeconds,
-			Meaning: "How long sites keep tombstones for an unreachable site. Other CRDT metadata then stays only while memory allows. 0 is forever."},
+			Meaning: "How long sites keep tombstones for an unreachable site. 0 is forever."},
 
 		{Name: "enable_tls", Section: secTLS, Default: "no", Immutable: true, syntax: yesNo{},
 			field:   func(c *Config) any { return &c.EnableTLS },

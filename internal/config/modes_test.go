@@ -88,7 +88,7 @@ var declared = []struct {
 		cluster_announce_client_ipv4 cluster_announce_client_ipv6 cluster_require_full_coverage`},
 
 	{refused, acts, refused, refused, `site_peers`},
-	{idle, acts, idle, idle, `site_port site_password site_password_previous site_tls site_backlog peer_max_lag`},
+	{idle, acts, idle, idle, `site_port site_password site_password_previous site_tls site_backlog site_accept_copy peer_max_lag`},
 }
 
 func TestEverySettingDeclaresItsModes(t *testing.T) {

@@ -52,6 +52,8 @@ type Body struct {
 	Function func(source []byte) error
 	// Index is told the definition of a search index, or of a dictionary.
 	Index func(Index) error
+	// SiteCopy is called if the file has AuxSiteCopy.
+	SiteCopy func()
 	// Resize is told how many keys the database has that follows, and how many of them
 	// expire, so that room can be made. It is a hint of whoever has written the file.
 	Resize func(keys, volatile uint64)
@@ -193,6 +195,9 @@ func (b *Body) beside(op byte) error {
 		if err == nil && string(name) == auxIndex {
 			return b.showIndex(ParseIndex(value))
 		}
+		if err == nil && string(name) == AuxSiteCopy && b.SiteCopy != nil {
+			b.SiteCopy()
+		}
 		if err == nil && string(name) == AuxDiverged {
 			b.lack(fmt.Sprintf("writes that the source, a diverged replica, could not apply (%.300q)", value))
 		}
@@ -260,6 +265,9 @@ func (b *Body) beside(op byte) error {
 
 // AuxSync names the field by which a snapshot says that a HyperKV has sent it.
 const AuxSync = "hyperkv-sync"
+
+// AuxSiteCopy names the field by which a file says that its keys are those of an active-active site, without their CRDT metadata.
+const AuxSiteCopy = "hyperkv-site-copy"
 
 // AuxDiverged names the field by which a snapshot says that it is of a replica that lacks writes of its primary. The
 // value is the cause.

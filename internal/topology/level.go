@@ -22,8 +22,10 @@ const (
 	FifthLevel = 5
 	// SixthLevel has the suggestions, synonyms and dictionaries of search, and the filters and sketches with their settings.
 	SixthLevel = 6
+	// SeventhLevel has sites whose live values keep their dots, and whose fields have deadlines with dots of their own.
+	SeventhLevel = 7
 	// Level is the highest level that this version knows.
-	Level = SixthLevel
+	Level = SeventhLevel
 )
 
 // A LevelError says that a cluster cannot go to a level, because some nodes run an older version.

@@ -1,22 +1,21 @@
 package ledger
 
-import (
-	"fmt"
-	"slices"
-)
+import "fmt"
 
 // A Writer gives out dots: a site in the upper 8 of its 14 bits, and one of its Lives in the others.
 //
 // A site that starts cannot know whether it has sent changes that it has lost since, to a loss of power or to an
-// older backup. So it writes in a life that is chosen at random, and what it has lost comes back like the changes of
-// anybody else. Once it knows that it lacks none, it goes on in life 0, whose dots stand for all earlier ones of the
-// site. So vectors do not grow with starts.
+// older backup. So it begins a new Span, and what it has lost comes back like the changes of anybody else. The span's
+// life is chosen at random, in case the clock was set back. Once the site knows that it lacks none of its changes, it
+// goes on in life 0, whose span has the dots of all lives. So vectors do not grow with starts.
 type Writer uint16
 
 const (
 	lifeBits = 6
 	// Lives is how many a site can tell apart.
 	Lives = 1 << lifeBits
+	// AdoptingLife is the life of the data that a server had before it became a site.
+	AdoptingLife = Lives - 1
 )
 
 // WriterOf is that of a life of a site.
@@ -28,7 +27,7 @@ func (w Writer) Site() uint8 { return uint8(w >> lifeBits) }
 // Life is 0 for one that has all earlier changes of its site.
 func (w Writer) Life() uint8 { return uint8(w % Lives) }
 
-// includes says that a dot of this writer stands for those of another with lower numbers.
+// includes reports whether a span of this writer has the dots of another.
 func (w Writer) includes(other Writer) bool { return w == other || w == other&^(Lives-1) }
 
 // A Dot names what one command of a writer has done to a key:
@@ -38,7 +37,7 @@ func (w Writer) includes(other Writer) bool { return w == other || w == other&^(
 // Its number rises with each in a partition, and decides between writes that have not seen each other.
 type Dot uint64
 
-// Settled is the dot of what is behind the horizon.
+// Settled is the dot of a value that has none of its own: see Horizon.Settled.
 const Settled Dot = 0
 
 const (
@@ -78,99 +77,4 @@ func (d Dot) String() string {
 		return "settled"
 	}
 	return fmt.Sprintf("%d.%d@%d.%d", d.Site(), d.Writer().Life(), d.Millis(), d&(1<<countBits-1))
-}
-
-// A Vector is a set of dots that has, with each, all that it stands for. It lists the last ones, in their order.
-type Vector []Dot
-
-// count is up to which number it has the dots of a writer.
-func (v Vector) count(w Writer) (number uint64) {
-	for _, d := range v {
-		if d.Writer().includes(w) {
-			number = max(number, d.Number())
-		}
-	}
-	return number
-}
-
-// Has says whether a dot is in it. Settled always is.
-func (v Vector) Has(d Dot) bool { return d.Number() <= v.count(d.Writer()) }
-
-// Covers says that it has all dots of another.
-func (v Vector) Covers(other Vector) bool {
-	for _, d := range other {
-		if !v.Has(d) {
-			return false
-		}
-	}
-	return true
-}
-
-// Last is the greatest number of any life of a site.
-func (v Vector) Last(site uint8) (number uint64) {
-	for _, d := range v {
-		if d.Site() == site {
-			number = max(number, d.Number())
-		}
-	}
-	return number
-}
-
-// Of is a vector with the dots of one site.
-func (v Vector) Of(site uint8) Vector {
-	return slices.DeleteFunc(slices.Clone(v), func(d Dot) bool { return d.Site() != site })
-}
-
-// Add adds a dot.
-func (v *Vector) Add(d Dot) {
-	if last := v.soleOf(d.Site()); last != nil && last.Writer() == d.Writer() {
-		*last = max(*last, d)
-		return
-	}
-	if v.Has(d) {
-		return
-	}
-	kept, at := (*v)[:0], 0
-	for _, old := range *v {
-		if !d.Writer().includes(old.Writer()) || old.Number() > d.Number() {
-			if kept = append(kept, old); old < d {
-				at++
-			}
-		}
-	}
-	*v = slices.Insert(kept, at, d)
-}
-
-// soleOf is the dot of a site if the vector has exactly one, as it has but for a short while after a start.
-func (v Vector) soleOf(site uint8) (sole *Dot) {
-	for i := range v {
-		if v[i].Site() == site {
-			if sole != nil {
-				return nil
-			}
-			sole = &v[i]
-		}
-	}
-	return sole
-}
-
-// AddAll adds the dots of another.
-func (v *Vector) AddAll(other Vector) {
-	for _, d := range other {
-		v.Add(d)
-	}
-}
-
-// clip is the last dot of d's writer that is in the vector and not behind d.
-func (v Vector) clip(d Dot) Dot { return DotOf(d.Writer(), min(d.Number(), v.count(d.Writer()))) }
-
-// intersection has the dots that are in both.
-func (v Vector) intersection(other Vector) (both Vector) {
-	for _, d := range v {
-		both.Add(other.clip(d))
-	}
-	for _, d := range other {
-		both.Add(v.clip(d))
-	}
-	return both
 }

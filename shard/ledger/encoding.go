@@ -10,7 +10,9 @@ import (
 
 // The same bytes are stored and sent. Numbers are varints, and dots 8 bytes, little endian.
 //
-//	vector   how many │ dot …
+//	vector   how many words │ span …
+//	span     last dot, or after │ last dot   after is a number, which reads as a dot of site 0
+//	clears   how many │ dot …
 //	head     which parts it has │ text │ deadline │ clears
 //	place    item …                         each begins with a byte of marks
 //	write    marks │ dot │ deadline │ length │ value       as far as the marks say
@@ -31,7 +33,7 @@ const (
 
 	partText, partDeadline, partClears = 1, 2, 4
 
-	// vectorMax is how many writers a vector may have, and itemsMax how many items a place.
+	// vectorMax is how many words a vector may have, and itemsMax how many items a place.
 	vectorMax = 1 << 12
 	itemsMax  = 1 << 12
 )
@@ -49,15 +51,44 @@ func AppendBytes(dst, p []byte) []byte {
 
 // Append appends the vector.
 func (v Vector) Append(dst []byte) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(v)))
-	for _, d := range v {
-		dst = AppendDot(dst, d)
+	words := len(v)
+	for i := range v {
+		if v[i].After != 0 {
+			words++
+		}
+	}
+	dst = binary.AppendUvarint(dst, uint64(words))
+	for _, s := range v {
+		dst = s.Append(dst)
 	}
 	return dst
 }
 
-// Append appends the horizon.
-func (h *Horizon) Append(dst []byte) []byte { return h.Floor.Append(h.Settled.Append(dst)) }
+// Append appends the span.
+func (s Span) Append(dst []byte) []byte {
+	if s.After != 0 {
+		dst = AppendDot(dst, Dot(s.After))
+	}
+	return AppendDot(dst, s.Last)
+}
+
+// AppendWidened appends the last dot of each writer, which is all that releases up to 0.6.0 read. It reads as the vector after Widen.
+func (v Vector) AppendWidened(dst []byte) []byte {
+	isLast := func(i int) bool { return i+1 == len(v) || v[i+1].Last.Writer() != v[i].Last.Writer() }
+	writers := 0
+	for i := range v {
+		if isLast(i) {
+			writers++
+		}
+	}
+	dst = binary.AppendUvarint(dst, uint64(writers))
+	for i := range v {
+		if isLast(i) {
+			dst = AppendDot(dst, v[i].Last)
+		}
+	}
+	return dst
+}
 
 // Append appends the head.
 func (h *Head) Append(dst []byte) []byte {
@@ -72,7 +103,10 @@ func (h *Head) Append(dst []byte) []byte {
 		dst[at] |= partDeadline
 	}
 	if len(h.Clears) > 0 {
-		dst = h.Clears.Append(dst)
+		dst = binary.AppendUvarint(dst, uint64(len(h.Clears)))
+		for _, d := range h.Clears {
+			dst = AppendDot(dst, d)
+		}
 		dst[at] |= partClears
 	}
 	return dst
@@ -88,7 +122,7 @@ func (p *Place) isPlain() bool {
 	return len(p.Writes) == 1 && len(p.Runs) == 0 && p.Writes[0].State == Shown
 }
 
-// Store appends a place that is abridged, and not settled.
+// Store appends a place that is abridged.
 func (p *Place) Store(dst []byte) []byte {
 	if p.isPlain() {
 		return AppendDot(dst, p.Writes[0].Dot)
@@ -107,7 +141,7 @@ func (p *Place) Load(stored []byte) error {
 	return r.Err()
 }
 
-// Store appends a head whose text is abridged, and that is not settled.
+// Store appends a head whose text is abridged.
 func (h *Head) Store(dst []byte) []byte {
 	if d := h.Deadline.Writes; h.Text.isPlain() && len(h.Clears) == 0 && len(d) == 1 && d[0].Dot == h.Text.Writes[0].Dot && d[0].State == Holds && d[0].Deadline == 0 {
 		return h.Text.Store(dst)
@@ -224,19 +258,27 @@ func (r *Reader) Word() uint64 {
 	return 0
 }
 
+// Span reads one.
+func (r *Reader) Span() (s Span) {
+	if s.Last = Dot(r.Word()); s.Last.Writer() == 0 {
+		s.After, s.Last = uint64(s.Last), Dot(r.Word())
+	}
+	r.Require(s.Last.Site() != 0 && s.After <= s.Last.Number())
+	return s
+}
+
 // Vector reads one into the memory of another.
 func (r *Reader) Vector(into Vector) Vector {
 	into = into[:0]
-	for n := r.Number(vectorMax); n > 0 && !r.bad; n-- {
-		d := Dot(r.Word())
-		r.Require(d.Site() != 0 && (len(into) == 0 || into[len(into)-1].Writer() < d.Writer()))
-		into = append(into, d)
+	words := Reader{Bytes: r.Take(r.Number(vectorMax) * dotBytes)}
+	for words.More() {
+		s := words.Span()
+		words.Require(len(into) == 0 || into[len(into)-1].Last < DotOf(s.Last.Writer(), s.After))
+		into = append(into, s)
 	}
+	r.Require(!words.bad)
 	return into
 }
-
-// Horizon reads one.
-func (r *Reader) Horizon(h *Horizon) { h.Settled, h.Floor = r.Vector(h.Settled), r.Vector(h.Floor) }
 
 // Head reads one.
 func (r *Reader) Head(h *Head) {
@@ -249,7 +291,11 @@ func (r *Reader) Head(h *Head) {
 		r.place(&h.Deadline, &last)
 	}
 	if parts&partClears != 0 {
-		h.Clears = r.Vector(h.Clears)
+		for n := r.Number(vectorMax); n > 0 && !r.bad; n-- {
+			d := Dot(r.Word())
+			r.Require(d.Site() != 0 && (len(h.Clears) == 0 || h.Clears[len(h.Clears)-1].Writer() < d.Writer()))
+			h.Clears = append(h.Clears, d)
+		}
 	}
 }
 

@@ -2,18 +2,23 @@ package ledger
 
 import "slices"
 
-// A Horizon says which dots of a partition are settled. All sites have seen the Floor, and each change that is not
-// in the floor has seen all that is Settled. So it replaces all that is settled in a place or none of it, and
-// nobody needs those dots any more. Why it takes both is told in package crdt.
+// A Horizon says which metadata of a partition may be missing. A site that has not seen the Floor has to take the partition whole.
 type Horizon struct {
-	Settled, Floor Vector
+	// Stable are the dots that all sites have seen, together with all changes that are concurrent with them. Their tombstones are
+	// collected. Why it takes both is told in package crdt.
+	Stable Vector
+	// Settled are the dots that live values have lost too, as they do at releases up to 0.6.0. A change that has seen the floor has
+	// seen all of them, so it replaces all that is settled in a place or none of it.
+	Settled Vector
+	Floor   Vector
 }
 
 // Raise takes in what another horizon has, and says whether that was anything.
 func (h *Horizon) Raise(other Horizon) (risen bool) {
-	if h.Settled.Covers(other.Settled) && h.Floor.Covers(other.Floor) {
+	if h.Stable.Covers(other.Stable) && h.Settled.Covers(other.Settled) && h.Floor.Covers(other.Floor) {
 		return false
 	}
+	h.Stable.AddAll(other.Stable)
 	h.Settled.AddAll(other.Settled)
 	h.Floor.AddAll(other.Floor)
 	return true
@@ -25,8 +30,6 @@ type Report struct {
 	Seen Vector
 	// Closed are those of its own dots behind which it continues no Run.
 	Closed Vector
-	// LeftBehind says that nobody waits for the site any more. Its open runs are not settled all the same.
-	LeftBehind bool
 }
 
 // Progress moves the horizon of a partition.
@@ -37,16 +40,17 @@ type Progress struct {
 	proposed Horizon
 }
 
-// Advance takes one step, given the last reports of all other sites, and says whether the horizon has risen.
-func (p *Progress) Advance(h *Horizon, site uint8, seen Vector, reports []Report) (risen bool) {
+// Advance takes one step, given the last reports of all other sites that count, and says whether the horizon has risen. settles says
+// that the site also settles dots, because another site needs that to collect its own metadata.
+func (p *Progress) Advance(h *Horizon, site uint8, seen Vector, reports []Report, settles bool) (risen bool) {
 	common, floor := slices.Clone(seen), slices.Clone(seen)
 	for _, r := range reports {
-		if !r.LeftBehind {
-			common = common.intersection(r.Seen)
-			floor.AddAll(r.Seen)
-		}
+		common = common.Intersection(r.Seen)
+		floor.AddAll(r.Seen)
 	}
-	p.Closed.AddAll(common.Of(site))
+	if settles {
+		p.Closed.AddAll(common.Of(site))
+	}
 	if !floor.Covers(p.proposed.Floor) { // only a site that no longer counts had those changes, so they may never arrive
 		p.Withdraw()
 	}
@@ -54,17 +58,26 @@ func (p *Progress) Advance(h *Horizon, site uint8, seen Vector, reports []Report
 		return false
 	}
 	risen, p.proposed = h.Raise(p.proposed), Horizon{}
-	var settled Vector
-	for _, d := range common {
-		if i := slices.IndexFunc(reports, func(r Report) bool { return r.Site == d.Site() }); i >= 0 {
-			d = reports[i].Closed.clip(d)
-		}
-		settled.Add(d)
+	next := Horizon{Stable: common, Floor: floor}
+	if settles {
+		next.Settled = closedPart(common, reports)
 	}
-	if !h.Settled.Covers(settled) {
-		p.proposed = Horizon{settled, floor}
+	if !h.Stable.Covers(next.Stable) || !h.Settled.Covers(next.Settled) {
+		p.proposed = next
 	}
 	return risen
+}
+
+// closedPart leaves out the dots of runs that a reporting site may continue.
+func closedPart(dots Vector, reports []Report) (closed Vector) {
+	for _, s := range dots {
+		part := Vector{s}
+		if i := slices.IndexFunc(reports, func(r Report) bool { return r.Site == s.Last.Site() }); i >= 0 {
+			part = part.Intersection(reports[i].Closed)
+		}
+		closed.AddAll(part)
+	}
+	return closed
 }
 
 // Withdraw forgets what was proposed, because the reports that it rests on may not be true any more.

@@ -9,35 +9,18 @@ import (
 
 // How places are joined is tested with the server around them, in package merging.
 
-func TestLifeZeroStandsForEarlierLives(t *testing.T) {
-	dot := func(site, life uint8, number uint64) Dot { return DotOf(WriterOf(site, life), number) }
-	var v Vector
-	for _, d := range []Dot{dot(2, 7, 10), dot(1, 5, 10), dot(1, 6, 30), dot(1, 0, 20), dot(1, 5, 15)} {
-		v.Add(d)
-	}
-	if want := (Vector{dot(1, 0, 20), dot(1, 6, 30), dot(2, 7, 10)}); !slices.Equal(v, want) {
-		t.Errorf("%v, want %v", v, want)
-	}
-	for d, want := range map[Dot]bool{Settled: true, dot(1, 9, 20): true, dot(1, 9, 21): false, dot(1, 0, 25): false, dot(2, 0, 1): false, dot(2, 8, 1): false} {
-		if v.Has(d) != want {
-			t.Errorf("Has(%v) is not %v", d, want)
+func TestOpenRunDoesNotSettle(t *testing.T) {
+	closed, open, mine := Span{Last: DotOf(WriterOf(2, 0), 5)}, Span{Last: DotOf(WriterOf(2, 0), 9)}, Span{Last: DotOf(WriterOf(1, 0), 20)}
+	for settles, want := range map[bool]Vector{true: {mine, closed}, false: nil} {
+		var h Horizon
+		var p Progress
+		seen := Vector{mine, open}
+		for range 3 {
+			p.Advance(&h, 1, seen, []Report{{Site: 2, Seen: seen, Closed: Vector{closed}}}, settles)
 		}
-	}
-	both := v.intersection(Vector{dot(1, 5, 12), dot(1, 6, 40), dot(3, 0, 1)})
-	if want := (Vector{dot(1, 5, 12), dot(1, 6, 30)}); !slices.Equal(both, want) {
-		t.Errorf("in both: %v, want %v", both, want)
-	}
-}
-
-func TestOpenRunOfASiteThatIsLeftBehindDoesNotSettle(t *testing.T) {
-	closed, open, mine := DotOf(WriterOf(2, 0), 5), DotOf(WriterOf(2, 0), 9), DotOf(WriterOf(1, 0), 20)
-	var h Horizon
-	var p Progress
-	for range 3 {
-		p.Advance(&h, 1, Vector{mine, open}, []Report{{Site: 2, Closed: Vector{closed}, LeftBehind: true}})
-	}
-	if want := (Vector{mine, closed}); !slices.Equal(h.Settled, want) {
-		t.Errorf("settled: %v, want %v", h.Settled, want)
+		if !slices.Equal(h.Settled, want) || !slices.Equal(h.Stable, seen) {
+			t.Errorf("%+v, want %v settled", h, want)
+		}
 	}
 }
 

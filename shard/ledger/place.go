@@ -40,7 +40,7 @@ const (
 )
 
 // A Run is additions of one writer, as one sum however many they are. A write may have seen only the first of
-// them, so it leaves behind what their sum was. A run behind the horizon is complete, see Report.Closed, and those
+// them, so it leaves behind what their sum was. A run that is settled is complete, see Report.Closed, and those
 // are summed up in the one whose dots are Settled.
 type Run struct {
 	First, Last Dot
@@ -67,13 +67,15 @@ func (v Value) Equal(other Value) bool {
 // A Rule says what several writes show.
 type Rule func(writes []Write) Value
 
-// Latest is the Rule by which the write with the latest dot wins, and any wins over a removal.
+// Latest is the Rule by which the write with the latest dot wins, and any wins over a removal. Without a value, the deadline is
+// that of what runs have added.
 func Latest(writes []Write) (v Value) {
-	var winner Dot
-	for _, w := range writes {
-		if w.State != Gone && (!v.Exists || w.Dot.Later(winner)) {
-			v, winner = Value{true, w.Value, w.Deadline}, w.Dot
-		}
+	value := latestValue(writes)
+	if value >= 0 {
+		v = Value{true, writes[value].Value, writes[value].Deadline}
+	}
+	if longest := longestRetiming(writes, value); longest >= 0 {
+		v.Deadline = writes[longest].Deadline
 	}
 	return v
 }
@@ -119,6 +121,9 @@ func (p *Place) Show(rule Rule) Value {
 		if sum, ok := p.sum(v); ok {
 			v.Exists, v.Bytes = true, []byte(sum.String())
 		}
+	}
+	if !v.Exists {
+		return Value{}
 	}
 	return v
 }
@@ -199,6 +204,11 @@ func (p *Place) Adds(seen Vector) bool {
 // Set replaces all that there is.
 func (p *Place) Set(w Write) {
 	p.Writes = append(p.Writes[:0], w)
+	p.ClearRuns()
+}
+
+// ClearRuns takes back all additions, as a write does that has seen them.
+func (p *Place) ClearRuns() {
 	p.Runs = slices.DeleteFunc(p.Runs, func(r Run) bool { return r.Last == Settled })
 	for i := range p.Runs {
 		p.Runs[i].Cleared, p.Runs[i].Gone = p.Runs[i].Last, p.Runs[i].Total
@@ -249,8 +259,7 @@ func (p *Place) Fill(shown Value, settled Vector, rule Rule) {
 		}
 		return
 	}
-	if len(p.Writes) == 1 && p.Writes[0].State == Shown {
-		w := &p.Writes[0]
+	if w := p.soleWrite(); w != nil && w.State == Shown {
 		if w.State, w.Value, w.Deadline = Holds, shown.Bytes, shown.Deadline; !shown.Exists {
 			w.State = Gone
 		}
@@ -260,9 +269,22 @@ func (p *Place) Fill(shown Value, settled Vector, rule Rule) {
 
 // Abridge is the opposite of Fill: it leaves out a value that the data is going to show.
 func (p *Place) Abridge() {
-	if len(p.Writes) == 1 && p.Writes[0].State == Holds && !p.Counts() {
-		p.Writes[0] = Write{Dot: p.Writes[0].Dot, State: Shown}
+	if w := p.soleWrite(); w != nil && w.State == Holds && !p.Counts() {
+		*w = Write{Dot: w.Dot, State: Shown}
 	}
+}
+
+// soleWrite returns the only write that is not Retimed, nil unless there is exactly one.
+func (p *Place) soleWrite() (sole *Write) {
+	for i := range p.Writes {
+		if w := &p.Writes[i]; w.State != Retimed {
+			if sole != nil {
+				return nil
+			}
+			sole = w
+		}
+	}
+	return sole
 }
 
 // Settle sums up what is behind the horizon, so that it looks the same whenever a site has done that before.
@@ -303,6 +325,10 @@ func (p *Place) Join(theirs *Place, m Meeting) {
 			p.Writes = append(p.Writes, w)
 		}
 	}
+	if len(p.Runs)+len(theirs.Runs) > 2 {
+		p.clearFolded(theirs)
+		theirs.clearFolded(p)
+	}
 	p.Runs = slices.DeleteFunc(p.Runs, func(r Run) bool { return m.Theirs.Has(r.Last) && theirs.run(r.First) == nil })
 	for _, r := range theirs.Runs {
 		mine := p.run(r.First)
@@ -312,10 +338,10 @@ func (p *Place) Join(theirs *Place, m Meeting) {
 			}
 			continue
 		}
-		if r.Last > mine.Last {
+		if r.Last.Number() > mine.Last.Number() {
 			mine.Last, mine.Total = r.Last, r.Total
 		}
-		if r.Cleared > mine.Cleared {
+		if r.Cleared.Number() > mine.Cleared.Number() {
 			mine.Cleared, mine.Gone = r.Cleared, r.Gone
 		}
 	}
@@ -372,37 +398,4 @@ func (p *Place) run(first Dot) *Run {
 		}
 	}
 	return nil
-}
-
-// A Head is what is noted of a key, apart from its members.
-type Head struct {
-	// Text is the key as a string.
-	Text, Deadline Place
-	// Clears are the changes that have removed all members which they had seen. These have no note of their own:
-	// a site that has not seen a clear is sent all members that there are.
-	Clears Vector
-}
-
-// Reset forgets all, and keeps the memory.
-func (h *Head) Reset() {
-	h.Text.Reset()
-	h.Deadline.Reset()
-	h.Clears = h.Clears[:0]
-}
-
-// Within says that a vector has all its dots.
-func (h *Head) Within(v Vector) bool {
-	return h.Text.Within(v) && h.Deadline.Within(v) && v.Covers(h.Clears)
-}
-
-// Dots yields those of its last changes.
-func (h *Head) Dots(yield func(Dot) bool) {
-	for _, p := range []*Place{&h.Text, &h.Deadline} {
-		for d := range p.Dots {
-			if !yield(d) {
-				return
-			}
-		}
-	}
-	slices.Values(h.Clears)(yield)
 }

@@ -35,12 +35,15 @@ type MemberChange struct {
 	Score    float64 // in a sorted set
 	Deadline int64   // in Unix milliseconds, 0 for none
 	Kind     int     // which of its kinds of members, from 0, for a type that has several
+	Retimes  bool    // a field keeps its value, and gets another deadline
 }
 
 // change says that a field is about to be set.
-func (h *HashView) change(field []byte) {
+func (h *HashView) change(field []byte) { h.changeOrRetime(field, false) }
+
+func (h *HashView) changeOrRetime(field []byte, retimes bool) {
 	if o := h.home.Change(); o != nil {
-		m := MemberChange{Member: ElementOf(field)}
+		m := MemberChange{Member: ElementOf(field), Retimes: retimes}
 		var found bool
 		if m.Value, m.Deadline, found = h.find(field); found {
 			m.Fate = Changes

@@ -206,7 +206,7 @@ func (h *HashView) setPacked(field, value []byte, deadline int64) (created, ok b
 
 // Expire gives a field that is there another deadline, 0 for never.
 func (h *HashView) Expire(field []byte, deadline int64) {
-	h.change(field)
+	h.changeOrRetime(field, true)
 	if h.large() {
 		h.dict.expire(field, deadline)
 		h.dict.save()

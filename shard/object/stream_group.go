@@ -433,3 +433,6 @@ func insertNumber(t *Tree, ref ds.Ref, number uint32) {
 	c := t.Seek(key, nil)
 	insertLeaf(t, &c, ref, key, key.Less(c.Key()))
 }
+
+// LateConsumer is the name of the consumer that holds, at a site, the entries which have arrived behind their group's position.
+var LateConsumer = []byte("hyperkv:late")

@@ -69,5 +69,8 @@ func (s *datadirSource) recover(ctx context.Context, then func(*engine.Engine) e
 	for _, damage := range b.Damaged {
 		s.r.note("a snapshot is passed over: %v", damage)
 	}
+	if ofSite, _ := durable.OfSite(s.dir); ofSite { // Play has read the same files
+		e.IsSiteCopy.Store(true)
+	}
 	return then(e)
 }

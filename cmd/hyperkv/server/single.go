@@ -75,11 +75,25 @@ func (s *single) Ready() error {
 func (s *single) hasFirstCopy() error {
 	r := s.engine.ReplicationState()
 	reachesPrimary := r.DownCause == "" || r.Link == "handshake" || r.Link == "sync"
-	hasKeys := func(db shard.DatabaseStats) bool { return db.Keys > 0 }
-	if r.Replica && r.Link != "connected" && r.DownSince.IsZero() && reachesPrimary && !slices.ContainsFunc(s.engine.Stats().Databases, hasKeys) {
+	if r.Replica && r.Link != "connected" && r.DownSince.IsZero() && reachesPrimary && !s.hasKeys() {
 		return errors.New("the replica awaits its first copy of the data")
 	}
 	return nil
+}
+
+func (s *single) hasKeys() bool {
+	return slices.ContainsFunc(s.engine.Stats().Databases, func(db shard.DatabaseStats) bool { return db.Keys > 0 })
+}
+
+func (s *single) hasLedger() (has bool) {
+	for _, sh := range s.engine.Shards.Shards {
+		sh.Do(func() {
+			for range sh.LedgerDatabases() {
+				has = true
+			}
+		})
+	}
+	return has
 }
 
 func (*single) Withdraw(context.Context) {}
@@ -92,6 +106,10 @@ func (s *single) WriteMetrics(w io.Writer) {
 
 // beginSite lets all shards write their ledgers, before anything changes.
 func (s *single) beginSite() error {
+	if err := s.engine.Config().RefusalOfSiteCopy(); s.engine.IsSiteCopy.Swap(false) && err != nil && s.hasKeys() && !s.hasLedger() {
+		s.engine.IsSiteCopy.Store(true)
+		return err
+	}
 	shards := s.engine.Shards.Shards
 	errs := make([]error, len(shards))
 	var all sync.WaitGroup

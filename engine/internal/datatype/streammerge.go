@@ -115,6 +115,8 @@ var (
 	wordXAdd, wordXDel, wordXSetID, wordXGroup = []byte("XADD"), []byte("XDEL"), []byte("XSETID"), []byte("XGROUP")
 	wordCreate, wordDestroy, wordSetID         = []byte("CREATE"), []byte("DESTROY"), []byte("SETID")
 	wordMkStream, wordZero                     = []byte("MKSTREAM"), []byte("0")
+	wordXClaim, wordRetryCount                 = []byte("XCLAIM"), []byte("RETRYCOUNT")
+	wordForce, wordJustID                      = []byte("FORCE"), []byte("JUSTID")
 )
 
 func applyStream(k *Merger, changes []Change) {
@@ -182,12 +184,39 @@ func IsEntryOf(name []byte, site uint8) bool {
 	return name[0] == TagEntry && uint8(idOf(name[1:]).Seq) == site
 }
 
-// DeliverFrom moves a group of the key's stream back, if the group has passed an entry. The entry's ID is from AppendID.
-func DeliverFrom(k *Merger, group, entry []byte) {
+// A GroupPosition is how far a consumer group has read. The Position is from AppendID.
+type GroupPosition struct {
+	Name         string
+	Position     []byte
+	HasConsumers bool
+}
+
+// GroupsBeyond returns the groups of the key's stream that have reached an entry, given as a member's name.
+func GroupsBeyond(k *Merger, entry []byte) (groups []GroupPosition) {
 	stream := mergedStream(k)
-	before, _ := idOf(entry).Prev()
-	if g, found := stream.Group(group); found && before.Less(g.LastID()) {
-		runXGroup(k, wordSetID, group, idText(k, before))
+	stream.EachGroup(func(g *object.StreamGroup) bool {
+		if !g.LastID().Less(idOf(entry[1:])) {
+			groups = append(groups, GroupPosition{string(g.Name()), AppendID(nil, g.LastID()), g.Consumers() > 0})
+		}
+		return true
+	})
+	return groups
+}
+
+// DeliverLate makes entries pending for object.LateConsumer, if the key's stream still has the group and that has passed them.
+func DeliverLate(k *Merger, group []byte, entries [][]byte) {
+	for some := range slices.Chunk(entries, commandMembersMax) {
+		stream := mergedStream(k)
+		g, found := stream.Group(group)
+		if !found || g.LastID().Less(idOf(some[len(some)-1][1:])) {
+			return
+		}
+		k.command = append(k.command[:0], wordXClaim, k.Name(), group, object.LateConsumer, wordZero)
+		for _, entry := range some {
+			k.command = append(k.command, idText(k, idOf(entry[1:])))
+		}
+		k.command = append(k.command, wordRetryCount, wordZero, wordForce, wordJustID)
+		k.Execute(k.command, 1)
 	}
 }
 

@@ -20,6 +20,9 @@ const (
 // JSON.SET key path value [NX | XX] [FORMAT format] [FPHA precision]
 func set(r *request) error {
 	condition, precision, err := r.setOptions(true)
+	if err == nil && condition == ifAbsent {
+		err = r.AbsenceRefusal(r.Key())
+	}
 	if err != nil {
 		return err
 	}

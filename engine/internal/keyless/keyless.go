@@ -14,11 +14,13 @@ type State struct {
 	// Libraries are sources.
 	Libraries [][]byte
 	Indexes   []rdb.Index
+	// IsSiteCopy is that of engine.Engine.
+	IsSiteCopy bool
 }
 
 // Of returns the state of an engine. The caller holds all turns, so the state is that of the same moment as the keys.
 func Of(e *engine.Engine) State {
-	s := State{Indexes: indexes.All(e.Shards)}
+	s := State{Indexes: indexes.All(e.Shards), IsSiteCopy: e.IsSiteCopy.Load()}
 	if scripting := e.Scripting(); scripting != nil {
 		s.Libraries = scripting.LibrarySources()
 	}
@@ -27,6 +29,7 @@ func Of(e *engine.Engine) State {
 
 // Clear removes the state of an engine, and records no effect.
 func Clear(e *engine.Engine) {
+	e.IsSiteCopy.Store(false)
 	if scripting := e.Scripting(); scripting != nil {
 		scripting.ClearLibraries()
 	}
@@ -37,6 +40,9 @@ func Clear(e *engine.Engine) {
 
 // AddTo adds the state to an engine, up to the first error, and records no effect.
 func (s State) AddTo(e *engine.Engine) error {
+	if s.IsSiteCopy {
+		e.IsSiteCopy.Store(true)
+	}
 	for _, source := range s.Libraries {
 		if scripting := e.Scripting(); scripting != nil {
 			if err := scripting.AddLibrary(source); err != nil {
@@ -85,11 +91,15 @@ func (s State) Block(native bool) []byte {
 			w.Index(x)
 		}
 	}
+	if s.IsSiteCopy {
+		return append(w.Take(nil), rdb.AuxField(rdb.AuxSiteCopy, "yes")...)
+	}
 	return w.Take(nil)
 }
 
 // Load has a body add all that it meets of a State to an engine.
 func Load(body *rdb.Body, e *engine.Engine) {
 	body.Function = func(source []byte) error { return State{Libraries: [][]byte{source}}.AddTo(e) }
+	body.SiteCopy = func() { e.IsSiteCopy.Store(true) }
 	body.Index = func(x rdb.Index) error { return AddIndex(e, x) }
 }

@@ -82,6 +82,33 @@ func TestNewSiteIsReadyWithItsFirstCopy(t *testing.T) {
 	awaitReady(t, added.startWithReadyz())
 }
 
+func TestEmptySiteTakesNoKeyForAbsentUntilItsCopy(t *testing.T) {
+	all := startSites(t, 2)
+	a, emptied := all[0], all[1]
+	a.do("SET k old", "HSET h f old", "ZADD z 1 m", "JSON.SET j $ 1")
+	agree(all...)
+	emptied.loseVolume()
+	a.do("CRDT.PAUSE 2")
+	emptied.start()
+	conditional := []string{"SET k new NX", "SET k new NX EX 100", "SET k new IFNE old", "SETNX k new", "MSETNX k new", "MSETEX 1 k new NX", "HSETNX h f new",
+		"HSETEX h FNX FIELDS 1 f new", "ZADD z NX 2 m", "JSON.SET j $ 2 NX"}
+	for _, command := range conditional {
+		if reply := testkit.Ask(t, emptied, strings.Fields(command)...); !strings.Contains(reply, "LOADING") {
+			t.Errorf("%s: %s", command, reply)
+		}
+	}
+	emptied.do("SET other v")
+	a.do("CRDT.RESUME 2")
+	agree(all...)
+	emptied.do(conditional...)
+	testkit.Expect(t, emptied, `"old"`, "GET", "k")
+
+	a.kill()
+	emptied.loseVolume()
+	emptied.start()
+	emptied.await("OK", "SET", "k", "alone", "NX")
+}
+
 func TestNodeIsReadyWithItsCopy(t *testing.T) {
 	server := newSites(t, 1)[0]
 	c := cluster{testkit.NewCluster(t, 1, "--replication-factor", "1"), t, server}
@@ -175,7 +202,7 @@ func TestApplicationSurvivesAnEmptyVolume(t *testing.T) {
 	}
 }
 
-func TestDotsAreRetainedForASilentSiteWhileAllHaveTheMemory(t *testing.T) {
+func TestSilentAndRemovedSitesMergeByTheirDots(t *testing.T) {
 	all := startSites(t, 3, "--peer-max-lag", "1")
 	a, b, silent := all[0], all[1], all[2]
 	a.do("SADD s old", "SET gone v")
@@ -192,28 +219,23 @@ func TestDotsAreRetainedForASilentSiteWhileAllHaveTheMemory(t *testing.T) {
 	silent.do("SET k earlier")
 	time.Sleep(2 * time.Millisecond) // timestamps have milliseconds
 	a.do("SET k later", "SADD s new", "DEL gone")
-	b.await("crdt_ledger_keys_retained:2\r", "INFO", "crdt")
 	agree(a, b)
 	rejoin()
 	testkit.Expect(t, silent, "1) \"later\"\n2) (nil)", "MGET", "k", "gone")
 	testkit.Expect(t, silent, `1) "new"`, "SMEMBERS", "s")
 
-	leave("PING")
-	silent.do("DEL s") // without dots this needs a baseline, which a site takes once its links have ended
-	a.do("SADD s newer")
-	a.fill("k", 5000)
-	b.await("crdt_ledger_keys_retained:5001\r", "INFO", "crdt")
-	b.do("CONFIG SET maxmemory 2mb")
-	b.await("crdt_ledger_keys_retained:0\r", "INFO", "crdt")
-	agree(a, b)
-	b.do("CONFIG SET maxmemory 0")
-	rejoin()
-	testkit.Expect(t, silent, `1) "newer"`, "SMEMBERS", "s")
-
-	for _, s := range all[:2] { // the removed site goes on asking for links
+	for _, s := range all[:2] {
 		testkit.Must(t, s, "CONFIG", "SET", "site_peers", peersOf(s, all[:2]))
 	}
-	a.do("SET k last")
+	testkit.Must(t, silent, "CONFIG", "SET", "site_peers", "")
+	silent.do("DEL s", "INCR {k}n")
+	a.do("SADD s newer", "DEL k", "INCRBY {k}n 1000")
 	agree(a, b)
-	a.await("crdt_ledger_keys_retained:0\r", "INFO", "crdt")
+	agree(silent)
+	for _, s := range all {
+		testkit.Must(t, s, "CONFIG", "SET", "site_peers", s.peers)
+	}
+	agree(all...)
+	testkit.Expect(t, b, `1) "newer"`, "SMEMBERS", "s")
+	testkit.Expect(t, b, "1) (nil)\n2) \"1001\"", "MGET", "k", "{k}n")
 }

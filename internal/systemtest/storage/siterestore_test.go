@@ -28,7 +28,8 @@ func TestRestoredSiteRemovesOnlyWhatItHadOnDisk(t *testing.T) {
 			}
 			a.do("SADD {k}set new", "RPUSH {k}list new", "SET {k}changed new")
 			b = site(1, dir)
-			a.await("CRDT.DEBUG {k}changed", "text written by settled")
+			b.await("GET {k}changed", "new")
+			testkit.Eventually(t, "the floor to rise", func() bool { return a.fact("crdt_ledger_keys")+a.fact("crdt_partitions_unsettled") == 0 })
 			b.Stop()
 
 			a.do("CRDT.PAUSE 2")
