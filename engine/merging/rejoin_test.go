@@ -281,6 +281,19 @@ func TestOlderSiteIsSentTheDeadlinesOfFieldsWithTheirValues(t *testing.T) {
 	w.finish()
 }
 
+func TestSiteThatAwaitsItsCopyCreatesNoDocumentOnCondition(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	w.tells("1 JSON.SET k $ 1; settle")
+	emptied := w.sites[1]
+	emptied.restoreTo(0)
+	emptied.each(func(b *Book) { b.ExpectCopy(true) })
+	if reply := emptied.do("JSON.SET", "k", "$", "2", "NX"); !strings.HasPrefix(reply, "LOADING") {
+		t.Errorf("before the copy: %s", reply)
+	}
+	w.tells("sync; 2 JSON.SET k $ 2 NX → nil; k = 1")
+	w.finish()
+}
+
 // The lost site has reported changes that never arrive.
 func TestLostSiteStallsNoHorizon(t *testing.T) {
 	for _, fate := range []string{"removed", "left behind"} {
@@ -312,6 +325,10 @@ func TestSitesAgreeAfterARejoin(t *testing.T) {
 				w.work(from)
 			}
 		}
+		if w.random.IntN(3) == 0 {
+			work(20)
+			w.share("sync", true)
+		}
 		for range 3 {
 			s := w.anySite()
 			work(10)
@@ -319,8 +336,10 @@ func TestSitesAgreeAfterARejoin(t *testing.T) {
 				work(10)
 				w.settle(w.sites...)
 				s.restoreTo(backup)
-			} else {
+			} else if w.random.IntN(2) == 0 {
 				w.leaveBehind(s, func() { work(1) })
+			} else {
+				w.part(1+w.random.IntN(len(w.sites)-1), func() { work(1) })
 			}
 			for range 12 {
 				s.do(w.anyCommand(from)...)

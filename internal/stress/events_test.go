@@ -34,6 +34,7 @@ var events = []*entry{
 	{name: "upgrade", traits: "outage", needs: "!rocksdb !followed", begin: upgrade, weight: 0.5},
 	{name: "add-site", needs: "sites", begin: addSite},
 	{name: "pause-link", traits: "outage", needs: "sites", begin: pauseLink},
+	{name: "unpeer", traits: "outage", needs: "sites", begin: unpeer},
 	{name: "add-node", needs: "nodes !followed", begin: addNode},
 	{name: "drain", needs: "nodes", begin: drain},
 	{name: "transfer", needs: "nodes", begin: transfer},
@@ -131,7 +132,6 @@ func (s *server) oldBackup() string { return s.disk + "-old" }
 
 func oldVolume(w *world, s *server) func() {
 	end := emptyVolume(w, s)
-	w.restoredSite = s.site.number
 	if err := w.tool("restore", s.oldBackup(), s.dataDir()); err != nil && !s.hadFullDisk {
 		w.report(toolFails, "%v", err)
 	}

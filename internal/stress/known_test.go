@@ -20,9 +20,6 @@ type knownFault struct {
 	witness string
 }
 
-// removedAtRestoredSite is a part of the text of a finding.
-const removedAtRestoredSite = "that the restored site has removed"
-
 var indexBuild = &knownFault{
 	cause:   "a start builds each index anew, and queries wait for that",
 	symptom: delaysBystander, in: "indexed restart|kill|stop|upgrade|old-volume|while-loading|while-building", seen: "FT.SEARCH",
@@ -35,11 +32,6 @@ var knownFaults = []*knownFault{indexBuild, {
 	symptom: memoryExceeded, in: "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site",
 	ceiling: func(w *world) int64 { return 6 * w.peakBytes() },
 	witness: "seed=2 setup=two-sites apps=loader tags=hot fill=100% when=at-limit events=add-site@0:0-1",
-}, {
-	cause:   "what a restored site removes stays if another site has edited it",
-	symptom: returned, in: "old-volume products", seen: removedAtRestoredSite,
-	ceiling: (*world).oldVolumeTick,
-	witness: "seed=6 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9,old-volume@0:0-0",
 }, {
 	cause:   "sites that were cut off take the sum of their writes",
 	symptom: memoryExceeded, in: "sites memory outage|disaster",
@@ -78,6 +70,3 @@ func (w *world) cpuForData(perItem, perByte time.Duration) int64 {
 	}
 	return int64(cpu)
 }
-
-// oldVolumeTick is after the last write that an old volume has.
-func (w *world) oldVolumeTick() int64 { return int64(w.restedAt) }

@@ -115,7 +115,7 @@ var exceptions = []exception{
 	heldPages:        {"", "in-snapshot lmdb", "reference/storage.md", "grows during a snapshot"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
-	{deliveredTwice, "sites orders", "sites.md", "delivered at its origin site, and possibly at others"},
+	{deliveredTwice, "sites orders", "sites.md", "at least once, and possibly at several sites"},
 }
 
 // A finding is a symptom with what was seen.

@@ -76,7 +76,11 @@ var mendedStories = []string{
 	"seed=381530 setup=three-sites policy=allkeys-random persistence=always shards=8 limits=tenant apps=articles value=10B tags=hot fill=100% events=old-volume@3:4-8,firewall@3:4-10",
 	// The plan of such a merge, which stays in memory at followers.
 	"seed=381530 setup=cluster-site shards=8 apps=articles value=10B tags=hot fill=100% events=cut@3:2-8",
-	// New keys of one shard that leave no memory for the baselines of a restored site.
+	// What a restored site removed stayed if another site had edited it.
+	"seed=6 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9,old-volume@0:0-0",
+	// A site that was put back into site_peers wrote all its keys anew.
+	"seed=11 setup=two-sites apps=carts,products fill=40% events=unpeer@0:1-9",
+	// A restored site that has made many new keys in one shard.
 	"seed=381530 setup=two-sites shards=8 apps=articles value=10B tags=hot fill=100% events=old-volume@3:4-8",
 	// A refusal inside the array of BF.INSERT, which is no acknowledgement.
 	"seed=659909 setup=cross-slot shards=64 apps=sessions,deduplication value=100KB collections=few fill=400% events=firewall@2:1-1,stop@2:5-7 then=export,restart",

@@ -5,6 +5,7 @@ package stress
 import (
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -119,6 +120,17 @@ func pauseLink(w *world, s *server) func() {
 	}
 	tellOthers("CRDT.PAUSE")
 	return func() { tellOthers("CRDT.RESUME") }
+}
+
+// unpeer takes a site and the others out of each other's site_peers, and puts them back.
+func unpeer(w *world, s *server) func() {
+	for _, member := range w.members() {
+		peers := slices.DeleteFunc(strings.Fields(w.peersOf(member.site)), func(peer string) bool {
+			return member.site == s.site || strings.HasPrefix(peer, itoa(s.site.number)+"=")
+		})
+		w.tell(member, "CONFIG", "SET", "site_peers", strings.Join(peers, " "))
+	}
+	return w.announcePeers
 }
 
 // nodeFor returns the server if it is a node, and otherwise the first node.

@@ -246,7 +246,6 @@ func TestJudge(t *testing.T) {
 	f("", removed, true, nothing, returned)
 	f("", removed, true, loses(1, 10))
 	f("", added, true, func(w *world) { w.noteFlush(write{1, 5, 6}) }, returned)
-	f("setup=two-sites events=old-volume@0:1-1", removed, true, func(w *world) { w.restoredSite = 1 }, returned)
 	removed.isTakenTwice = true
 	f("", removed, false, nothing, deliveredTwice)
 	f("setup=two-sites", removed, false, nothing)

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -103,13 +102,11 @@ func (l *workload) mayBeEvicted() bool { return l.world.mayHaveEvicted(l.hasTTLs
 
 // judge applies laws 1 and 2 to some items. The workers have ended.
 func (l *workload) judge(at *server, ids []int, found map[int]bool) {
-	var missing, back, stale, twice []int
+	var missing, back, twice []int
 	for _, id := range ids {
 		switch fate := l.world.fateOf(l.items[id]); {
 		case fate == present && !found[id]:
 			missing = append(missing, id)
-		case fate == absent && found[id] && l.world.restoredSite != 0 && l.items[id].removed.site == l.world.restoredSite:
-			stale = append(stale, id)
 		case fate == absent && found[id]:
 			back = append(back, id)
 		case l.items[id].isTakenTwice && l.world.fateOf(item{removed: l.items[id].removed}) == absent:
@@ -123,10 +120,6 @@ func (l *workload) judge(at *server, ids []int, found map[int]bool) {
 		if len(wrong) > 0 {
 			l.world.report(symptom, "%d of %d items of %s at %v, such as %d: %+v", len(wrong), len(ids), l.name, at, wrong[0], l.items[wrong[0]])
 		}
-	}
-	if len(stale) > 0 {
-		newest := l.items[slices.Max(stale)]
-		l.world.reportAmount(returned, int64(newest.added.sent), "%d items of %s %s, at %v, such as %+v", len(stale), l.name, removedAtRestoredSite, at, newest)
 	}
 }
 

@@ -44,8 +44,6 @@ type world struct {
 	load      *load // nil while the applications rest
 	// restedAt is when all sites had the same data, before the first event.
 	restedAt tick
-	// restoredSite is the number of the site that has started on an old volume, or 0.
-	restoredSite int
 	// watchers run until ctx ends, and operators until their tools and commands have.
 	watchers, operators sync.WaitGroup
 	cuts                int

@@ -25,11 +25,11 @@ func backUpReplica(t *testing.T, primary, into string, flags []string) {
 }
 
 func TestCopyOfASiteWithoutMetadataStartsNoSite(t *testing.T) {
-	export := func(t *testing.T, source, into string) {
+	export := func(t *testing.T, into string, source ...string) {
 		if err := os.Mkdir(into, 0o700); err != nil {
 			t.Fatal(err)
 		}
-		systemtest.Succeeds(t, "export", "--from", source, "-o", filepath.Join(into, "dump.rdb"))
+		systemtest.Succeeds(t, append([]string{"export", "-o", filepath.Join(into, "dump.rdb")}, source...)...)
 	}
 	for _, origin := range []string{"replica", "replica --storage-backend=lmdb", "export of a server", "export of a directory"} {
 		t.Run(origin, func(t *testing.T) {
@@ -40,10 +40,10 @@ func TestCopyOfASiteWithoutMetadataStartsNoSite(t *testing.T) {
 			var flags []string
 			switch origin {
 			case "export of a server":
-				export(t, a.server.Addr, restored.dir)
+				export(t, restored.dir, "--from", a.server.Addr)
 			case "export of a directory":
 				a.server.Stop()
-				export(t, a.dir, restored.dir)
+				export(t, restored.dir, a.dir)
 			default:
 				flags = strings.Fields(origin)[1:]
 				backUpReplica(t, a.server.Addr, restored.dir, flags)

@@ -85,13 +85,13 @@ func TestNewSiteIsReadyWithItsFirstCopy(t *testing.T) {
 func TestEmptySiteTakesNoKeyForAbsentUntilItsCopy(t *testing.T) {
 	all := startSites(t, 2)
 	a, emptied := all[0], all[1]
-	a.do("SET k old", "HSET h f old", "ZADD z 1 m", "JSON.SET j $ 1")
+	a.do("SET k old", "HSET h f old", "ZADD z 1 m")
 	agree(all...)
 	emptied.loseVolume()
 	a.do("CRDT.PAUSE 2")
 	emptied.start()
 	conditional := []string{"SET k new NX", "SET k new NX EX 100", "SET k new IFNE old", "SETNX k new", "MSETNX k new", "MSETEX 1 k new NX", "HSETNX h f new",
-		"HSETEX h FNX FIELDS 1 f new", "ZADD z NX 2 m", "JSON.SET j $ 2 NX"}
+		"HSETEX h FNX FIELDS 1 f new", "ZADD z NX 2 m"}
 	for _, command := range conditional {
 		if reply := testkit.Ask(t, emptied, strings.Fields(command)...); !strings.Contains(reply, "LOADING") {
 			t.Errorf("%s: %s", command, reply)
