@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"hyperkv/engine/merging"
 )
 
 // A site is not ready while it awaits its first copy from a peer that it reaches. Each desk goes through three stages.
@@ -105,8 +107,15 @@ func (d *Desk) expectsCopy(site int, hasData bool) bool {
 	return p.contact == untried || !p.linked.IsEmpty() || p.contact == answering && !hasData
 }
 
+// setContact does not wait for the next tick, so that a first site refuses conditional writes for no longer than it must.
 func (d *Desk) setContact(site int, c contact) {
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.peer(site).contact = c
+	p := d.peer(site)
+	isFirst := p.contact == untried
+	p.contact = c
+	d.mu.Unlock()
+	if isFirst {
+		configured := d.site.peers.configured()
+		_ = d.do(func(b *merging.Book) { d.publish(b, nil, configured) })
+	}
 }

@@ -50,11 +50,13 @@ func (r *reading) deliverLate(d *delivery, s *object.StreamView, n int64) int64 
 	}
 	delete(r.late, string(d.key))
 	c, g := d.c, d.group
+	holder, _ := g.Consumer(object.LateConsumer)
+	holderNumber := holder.Number()
 	for _, id := range late.ids {
 		if n > 0 && !r.takesMore(c.Reply, n) {
 			break
 		}
-		if p, _ := g.FindPending(id); p.Count > 0 { // CLAIM has just taken it
+		if p, _ := g.FindPending(id); p.Consumer != holderNumber { // CLAIM has just taken it
 			continue
 		}
 		s.Range(id, id, func(e *object.StreamEntry) bool {
@@ -73,7 +75,7 @@ func (r *reading) deliverLate(d *delivery, s *object.StreamView, n int64) int64 
 		g.RemovePending(id)
 		c.Effect(wordXAck, d.key, g.Name(), idText(c, id))
 	}
-	if holder, _ := g.Consumer(object.LateConsumer); holder.Pending() == 0 && holder.Number() != d.to.Number() {
+	if holder, _ = g.Consumer(object.LateConsumer); holder.Pending() == 0 && holderNumber != d.to.Number() {
 		g.RemoveConsumer(object.LateConsumer)
 		c.Effect(wordXGroup, wordDelConsumer, d.key, g.Name(), object.LateConsumer)
 		d.to, _ = g.Consumer(r.consumer)

@@ -106,10 +106,10 @@ func (s *single) WriteMetrics(w io.Writer) {
 
 // beginSite lets all shards write their ledgers, before anything changes.
 func (s *single) beginSite() error {
-	if err := s.engine.Config().RefusalOfSiteCopy(); s.engine.IsSiteCopy.Swap(false) && err != nil && s.hasKeys() && !s.hasLedger() {
-		s.engine.IsSiteCopy.Store(true)
+	if err := s.engine.Config().RefusalOfSiteCopy(); err != nil && s.engine.IsSiteCopy.Load() && s.hasKeys() && !s.hasLedger() {
 		return err
 	}
+	s.engine.IsSiteCopy.Store(false)
 	shards := s.engine.Shards.Shards
 	errs := make([]error, len(shards))
 	var all sync.WaitGroup
