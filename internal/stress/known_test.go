@@ -22,7 +22,7 @@ type knownFault struct {
 
 var indexBuild = &knownFault{
 	cause:   "a start builds each index anew, and queries wait for that",
-	symptom: delaysBystander, in: "indexed restart|kill|stop|upgrade|old-volume|while-loading|while-building", seen: "FT.SEARCH",
+	symptom: delaysBystander, in: "indexed restart|kill|stop|upgrade|while-loading|while-building", seen: "FT.SEARCH",
 	ceiling: func(w *world) int64 { return w.cpuForData(300*time.Microsecond, 200*time.Nanosecond) },
 	witness: "seed=1 max_memory=320MiB apps=articles value=10KB fill=100% when=at-limit events=kill@0:0-0",
 }
@@ -32,6 +32,11 @@ var knownFaults = []*knownFault{indexBuild, {
 	symptom: memoryExceeded, in: "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site",
 	ceiling: func(w *world) int64 { return 6 * w.peakBytes() },
 	witness: "seed=2 setup=two-sites apps=loader tags=hot fill=100% when=at-limit events=add-site@0:0-1",
+}, {
+	cause:   "a site merges all changes of a partition at once, which blocks its shard",
+	symptom: delaysBystander, in: "sites hot outage|disaster|add-site",
+	ceiling: func(w *world) int64 { return w.cpuForData(100*time.Microsecond, 50*time.Nanosecond) },
+	witness: "seed=381530 setup=two-sites max_memory=320MiB shards=8 apps=articles value=10B tags=hot fill=100% events=cut@3:0-11",
 }, {
 	cause:   "sites that were cut off take the sum of their writes",
 	symptom: memoryExceeded, in: "sites memory outage|disaster",
