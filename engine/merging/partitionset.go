@@ -1,7 +1,6 @@
 package merging
 
 import (
-	"bytes"
 	"math/bits"
 
 	"hyperkv/internal/slot"
@@ -10,9 +9,6 @@ import (
 
 // A PartitionSet is some partitions.
 type PartitionSet [slot.Partitions / 8]byte
-
-// everyPartition is the full set. It is never changed.
-var everyPartition = PartitionSet(bytes.Repeat([]byte{0xff}, len(PartitionSet{})))
 
 // PartitionsOf are those that the router gives to a shard.
 func PartitionsOf(s *shard.Shard) (set PartitionSet) {
