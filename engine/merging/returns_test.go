@@ -88,6 +88,24 @@ func TestVectorsDoNotGrowWithStarts(t *testing.T) {
 	w.finish()
 }
 
+func TestRunsOfACounterDoNotGrowWithStarts(t *testing.T) {
+	w := newWorld(t, 5, 2, "k")
+	count := func(starts int) {
+		for range starts {
+			w.sites[0].restart(0)
+			w.tells("1 INCR k; settle")
+		}
+	}
+	count(2*ledger.FoldedRunsMin - 1)
+	if runs := strings.Count(w.sites[1].describe("k"), " added "); runs != ledger.FoldedRunsMin {
+		t.Errorf("the counter has %d runs", runs)
+	}
+	w.tells("k = 15")
+	w.sites[0].restart(0)
+	w.tells("1 INCR k → 16; 2 DEL k; k = 1") // the increment folds the runs that the DEL has seen
+	w.finish()
+}
+
 func TestSitesThatHaveSettledApartKeepTheKeysOfBoth(t *testing.T) {
 	w := newWorld(t, 6, 2, "k", "{k}1", "{k}2")
 	w.tells("1 SADD k a; 1 SET {k}1 a; 2 SADD k b; 2 SET {k}2 b")
