@@ -127,8 +127,9 @@ func (k *key) add(p *ledger.Place, was, is ledger.Value, rule ledger.Rule) {
 		k.own = ledger.Settled // or the addition would be cleared too
 	}
 	if !k.settles {
+		crowded := len(p.Runs) > unconfirmedStartsMax // as after many starts in a row, or while a peer is down
 		p.Fold(func(last ledger.Dot) bool {
-			return last.Site() == k.site && last.Number() <= k.partition.begun && k.partition.horizon.Stable.Has(last)
+			return last.Site() == k.site && last.Number() <= k.partition.begun && (crowded || k.partition.horizon.Stable.Has(last))
 		})
 	}
 	if !p.AddUpTo(is.Bytes, k.dot(), k.partition.closed) {

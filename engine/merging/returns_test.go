@@ -90,19 +90,21 @@ func TestVectorsDoNotGrowWithStarts(t *testing.T) {
 
 func TestRunsOfACounterDoNotGrowWithStarts(t *testing.T) {
 	w := newWorld(t, 5, 2, "k")
-	count := func(starts int) {
+	count := func(starts int, steps string, runsMax int) {
+		t.Helper()
 		for range starts {
 			w.sites[0].restart(0)
-			w.tells("1 INCR k; settle")
+			w.tells(steps)
+		}
+		if runs := strings.Count(w.sites[0].describe("k"), " added "); runs > runsMax {
+			t.Errorf("the counter has %d runs", runs)
 		}
 	}
-	count(2*ledger.FoldedRunsMin - 1)
-	if runs := strings.Count(w.sites[1].describe("k"), " added "); runs != ledger.FoldedRunsMin {
-		t.Errorf("the counter has %d runs", runs)
-	}
-	w.tells("k = 15")
-	w.sites[0].restart(0)
-	w.tells("1 INCR k → 16; 2 DEL k; k = 1") // the increment folds the runs that the DEL has seen
+	count(2*ledger.FoldedRunsMin-1, "settle; 1 INCR k; settle", ledger.FoldedRunsMin)
+	count(1, "settle; 1 INCR k → 16; 2 DEL k", 2) // the increment folds the runs that the DEL has seen
+	w.tells("k = 1")
+	count(unconfirmedStartsMax+6, "1 INCR k", unconfirmedStartsMax)
+	w.tells("k = 71")
 	w.finish()
 }
 

@@ -45,7 +45,7 @@ func (p *Place) trimWrites(rule Rule) {
 // with an old backup has, takes back only the first of them.
 const FoldedRunsMin = 8
 
-// Fold joins the runs that the starts of one site have left, if there are many. They must be stable, and closed. The result is
+// Fold joins the runs that the starts of one site have left, if there are many. They must be closed, and should be stable. The result is
 // the first run, continued up to the last.
 func (p *Place) Fold(foldable func(last Dot) bool) {
 	if len(p.Runs) < FoldedRunsMin {
