@@ -11,10 +11,10 @@ import (
 
 // A consumer group has one position, and entries of other sites may arrive behind it. A group that is read at this site delivers those
 // late, unless their own site has acknowledged them. That site never skips its own entries, so its position proves that. The positions
-// of other sites do not: the entry may be late there too. Only a whole partition is older than all entries that are on their way.
+// of other sites do not: the entry may be late there too. In a whole partition, any position counts that is new to this site.
 
 // lateEntries returns, by group, the names of the arriving entries that are to be delivered late. The key is a stream, and is yet to be changed.
-func (k *key) lateEntries(in *keyMessage, whole bool) (byGroup map[string][][]byte) {
+func (k *key) lateEntries(in *keyMessage, x *meeting) (byGroup map[string][][]byte) {
 	arrives := func(c change) bool { return c.name[0] == datatype.TagEntry && c.is.Exists && !c.was.Exists }
 	first := slices.IndexFunc(k.changes, arrives)
 	if first < 0 {
@@ -34,7 +34,7 @@ func (k *key) lateEntries(in *keyMessage, whole bool) (byGroup map[string][][]by
 				break
 			}
 			if arrives(c) && !slices.ContainsFunc(theirs, func(w ledger.Write) bool {
-				return (whole || datatype.IsEntryOf(c.name, w.Dot.Site())) && bytes.Compare(c.name[1:], w.Value) <= 0
+				return (x.whole && !x.Mine.Has(w.Dot) || datatype.IsEntryOf(c.name, w.Dot.Site())) && bytes.Compare(c.name[1:], w.Value) <= 0
 			}) {
 				if byGroup == nil {
 					byGroup = map[string][][]byte{}

@@ -30,6 +30,16 @@ func TestGroupDeliversEntriesThatArriveLate(t *testing.T) {
 	}
 }
 
+// The whole partition brings back the reading site's own position, which says nothing of the other site's entries.
+func TestGroupDeliversTheEntriesOfASiteThatWasApart(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	w.tells("1 XGROUP CREATE k g $ MKSTREAM; settle")
+	w.tells("2 XADD k 5 f a; 1 XADD k 8 f b; 1 XREADGROUP GROUP g c NOACK STREAMS k >")
+	w.part(1, func() {})
+	w.tells("sync; 1 XREADGROUP GROUP g c STREAMS k > → [k [[5-2 [f a]]]]")
+	w.finish()
+}
+
 func TestLateEntryWakesAReader(t *testing.T) {
 	w := newWorld(t, 1, 2, "k")
 	w.tells("1 XGROUP CREATE k g $ MKSTREAM; sync; 2 XADD k 5 f a; 1 XADD k 8 f b; 1 XREADGROUP GROUP g c NOACK STREAMS k >")

@@ -134,7 +134,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	}
 	var late map[string][][]byte
 	if was == object.Stream && is == object.Stream {
-		late = k.lateEntries(in, x.whole)
+		late = k.lateEntries(in, &x)
 	}
 	if changed = k.show(&text, was, is, wiped, deadline); is == object.JSON {
 		changed = k.mergeInside(in, x, &plan) || changed
