@@ -8,6 +8,7 @@ import (
 
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/config"
+	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/evict"
 )
@@ -140,6 +141,19 @@ func (e *Engine) outOfMemory() (full bool) {
 		e.eviction.foundFull.Store(true)
 	}
 	return full
+}
+
+const errFullForPeers resp.Error = "OOM This site has reached max_memory, and takes no changes that add data: delete keys, or raise it"
+
+// PeerMemoryRefusal returns why a site cannot take so many more bytes of its peers, nil if it can. A cache that may evict any key is
+// full only of metadata, and needs all changes to collect that.
+func (e *Engine) PeerMemoryRefusal(bytes int) error {
+	limit := e.MaxMemory()
+	if most := limit + accounts.PeerGrace.Of(limit) - int64(bytes); limit == 0 || e.IsCache() && !e.Shards.Rules().Volatile ||
+		e.Shards.UsedAtMost() <= most || e.Shards.UsedOnceSwept() <= most || e.Shards.Evicts() && !e.Shards.Exhausted() {
+		return nil
+	}
+	return errFullForPeers
 }
 
 // surelyHasMemory says cheaply that max_memory is not exceeded. Near it the answer may be false all the same.

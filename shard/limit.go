@@ -26,7 +26,7 @@ type Limit struct {
 	Nanos      int64 // how long a write works on an excess that no write has caused
 	Lazy       bool  // the effect is UNLINK and not DEL
 	MaxMemory  int64 // the setting, also where nothing is evicted
-	OtherSites int64 // whose writes are merged whatever the limit says
+	OtherSites int64 // whose writes are merged whatever a quota says
 }
 
 const (

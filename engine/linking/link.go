@@ -279,14 +279,17 @@ func (l *link) report(in *merging.Inlet) error {
 	var frame []byte
 	for more := true; more || pause(l.ctx, clock.UntilBeat()); runtime.Gosched() {
 		asked := time.Now()
-		var refusal error
+		var refusal, refuses error
 		err := l.desk.do(func(*merging.Book) {
-			frame, refusal = frame[:0], in.Refusal()
+			frame, refusal, refuses = frame[:0], in.Refusal(), in.Refuses()
 			repeatFairly(time.Since(asked), func() bool {
 				frame, more = in.Report(frame)
 				return more && len(frame) == 0
 			})
 		})
+		if refuses != nil {
+			l.desk.site.peers.noteRefusal(l.conn.Site, refuses)
+		}
 		if err == nil && len(frame) > 0 {
 			err = l.send(frame, nil)
 		}

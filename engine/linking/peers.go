@@ -56,6 +56,9 @@ type peer struct {
 	trouble       string
 	troubleStands time.Time
 	warnedOfClock time.Time
+	// refusal is why this site took none of some changes of the peer, as of refusedAt.
+	refusal   error
+	refusedAt time.Time
 
 	sent, received     atomic.Int64 // bytes
 	outgoing, incoming longFrames
@@ -281,6 +284,19 @@ func (ps *peers) tell(site int, err error) {
 		}
 		p.trouble = err.Error()
 	}
+}
+
+// refusalStands is how long a refusal is reported after a link has last had it. That outlasts the pause between two links.
+const refusalStands = 3 * retryMax
+
+// noteRefusal is called at each tick of a link that refuses changes for lack of room.
+func (ps *peers) noteRefusal(site int, cause error) {
+	defer ps.lock()()
+	p := &ps.all[site]
+	if time.Since(p.refusedAt) > refusalStands {
+		ps.log.Warn("changes of another site wait until this site has room", "site", site, "err", cause)
+	}
+	p.refusal, p.refusedAt = cause, time.Now()
 }
 
 // aheadMillisMax is how far the clock of another site may be ahead without a warning.

@@ -60,6 +60,8 @@ func (s *Site) peerStatus(site int, desks []*Desk, partitions int) engine.PeerSt
 		status.State, status.Trouble = "unknown", "other sites name it, and site_peers does not"
 	case p.paused:
 		status.State, status.Trouble = "paused", ""
+	case time.Since(p.refusedAt) < refusalStands:
+		status.State, status.Trouble = "no-room", p.refusal.Error()
 	case linked == partitions:
 		status.State, status.Trouble, connected = "connected", "", 1
 	case p.leftBehind:

@@ -93,7 +93,7 @@ func (b *Book) Audited() bool {
 
 // auditedSum is nil if the walk under way can give the partition no digest.
 func (p *partition) auditedSum() *runningSum {
-	if p.audited.changes != p.changes || p.audited.err != nil {
+	if p.audited.changes != p.changes || p.audited.err != nil || len(p.ahead) > 0 {
 		return nil
 	}
 	return &p.audited

@@ -41,6 +41,8 @@ type Book struct {
 	neverDirect bool
 	// waveBytes replaces the bound of waves.go unless it is 0. Only tests set it, to have waves with few keys.
 	waveBytes int
+	// atomicBytes does the same for steps.go.
+	atomicBytes int
 	// isCache says that the site evicts keys: see unsent.go. catchUpLeft counts down from catchUpSteps.
 	isCache     bool
 	catchUpLeft int

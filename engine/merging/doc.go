@@ -11,7 +11,7 @@
 //	Book.Audit ─► digests ─► a difference at equal vectors is healed          audit.go
 //	Needs of both ends ─► values are read from disk without the turn          fetch.go
 //
-// Everything is owned by the shard's turn, and no method takes long unless a single partition has much to say. What a
+// Everything is owned by the shard's turn, and no method takes long unless a single key is large. What a
 // method returns for another site may leave once all that the shard has done so far is committed.
 //
 // Start with Book in book.go, then key.go, which reads data and ledger. Package ledger has the rules. notes.go and
@@ -35,11 +35,12 @@
 // In a cache, a key that was never sent leaves none (unsent.go), and a backlog evicts little (catchup.go).
 //
 // Nothing of a link is stored: a new link searches the ledger for what the other site has not seen. A site that lacks
-// collected tombstones, as a new site does, is sent whole partitions (inlet.go, rejoin.go). settled.go has the rule for
+// collected tombstones, as a new site does, is sent whole partitions (takewhole.go, rejoin.go). A large load travels in ranges of keys
+// (steps.go). settled.go has the rule for
 // values whose dots an earlier release has dropped. With a storage backend, each end prefetches
 // the values that a frame needs (fetch.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
 // are searched in waves (waves.go). A value that the backend cannot read is fetched from a peer (unreadable.go).
-// On a full disk, only changes that free room are taken (fulldisk.go).
+// A site whose disk or memory is full takes only changes that add nothing (full.go).
 //
 // # A merge runs ordinary commands
 //

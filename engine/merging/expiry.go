@@ -29,7 +29,7 @@ import (
 // expireBeforeMerge is step 1.
 func (k *key) expireBeforeMerge(x *meeting) {
 	if k.expireOverdue() {
-		x.Mine = slices.Clone(k.partition.seen)
+		x.Mine = k.seen()
 	}
 }
 
@@ -65,14 +65,13 @@ func expireDueMembers(c *shard.Call) error {
 
 // expireBeforeSending expires the overdue keys of a partition that are about to be sent. The receiver would add their
 // content to a key that it has given a new life, and later rescue that content from the expiry.
-func (o *Outlet) expireBeforeSending(p *partition) {
+func (o *Outlet) expireBeforeSending(p *partition, ranges ledger.Ranges) {
 	b := o.book
-	if len(o.changed.names(p.number)) == 0 || !o.mayHoldOverdue {
+	if !o.mayHoldOverdue {
 		return
 	}
 	var overdue []named
-	for r := (ledger.Reader{Bytes: o.changed.names(p.number)}); r.More(); {
-		n := readNamed(&r)
+	for n := range o.changed.each(p.number, ranges) {
 		if at := deadlineOf(b.shallowEntry(n)); at != 0 && at <= b.runner.Clock {
 			overdue = append(overdue, named{database: n.database, key: bytes.Clone(n.key)}) // an expiry changes the roll
 		}

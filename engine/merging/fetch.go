@@ -5,7 +5,6 @@ import (
 
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
-	"hyperkv/shard/ledger"
 )
 
 // With a storage backend, each end of a link names the keys that it is about to read, and whoever carries its frames
@@ -28,6 +27,7 @@ func (o *Outlet) lookAhead(due []int) (waits bool) {
 	}
 	o.eachRead(due[0], func(n named) { waits = waits || b.isOnDisk(n) })
 	for valueBytes := 0; waits && o.fetched < len(due) && valueBytes < o.frameBytes(); o.fetched++ {
+		o.plan(due[o.fetched])
 		o.eachRead(due[o.fetched], func(n named) {
 			if e := b.shallowEntry(n); e.Exists() {
 				o.needs.Add(b.shard.Set(), n.database, bytes.Clone(n.key))
@@ -38,15 +38,14 @@ func (o *Outlet) lookAhead(due []int) (waits bool) {
 	return waits
 }
 
-// eachRead visits the names for which say would look at the data of a partition now.
+// eachRead visits the names for which say would look at the data in the planned step of a partition.
 func (o *Outlet) eachRead(number int, visit func(named)) {
 	p, to := o.book.partitions[number], o.peers[number]
 	kind := to.nextKind(p)
 	if kind != kindWhole && kind != kindChanges {
 		return
 	}
-	for r := (ledger.Reader{Bytes: o.changed.names(number)}); r.More(); {
-		n := readNamed(&r)
+	for n := range o.changed.each(number, to.step) {
 		if kind == kindWhole || !to.seen.Has(n.dot) && (len(n.sent) == 0 || to.merges != p.merges) {
 			visit(n)
 		}
@@ -62,9 +61,8 @@ func (in *Inlet) NeedsOwn() bool { return len(in.checked.whole) > 0 }
 
 // AddOwnNeeds adds these keys to Needs.
 func (in *Inlet) AddOwnNeeds() {
-	for _, number := range in.checked.whole {
-		for r := (ledger.Reader{Bytes: in.keys.names(number)}); r.More(); {
-			n := readNamed(&r)
+	for _, whole := range in.checked.whole {
+		for n := range in.keys.each(whole.partition, whole.ranges) {
 			in.checked.needs.Add(in.book.shard.Set(), n.database, bytes.Clone(n.key))
 		}
 	}

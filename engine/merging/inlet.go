@@ -48,19 +48,28 @@ type Inlet struct {
 
 	message message
 	key     keyMessage
-	before  ledger.Vector // what was seen before the message
+	// before is what the partition had seen before the message, and beforeOfKey the memory for what a key had that is ahead.
+	before, beforeOfKey ledger.Vector
+	// unstored is the partition of the last message, until that is stored. One step may have many messages.
+	unstored *partition
 	// checked are those of Check, which needs no turn.
 	checked struct {
 		message message
 		key     keyMessage
 		keys    []checkedKey // of the frame
 		needs   shard.Needs
-		whole   []int // its partitions that come whole, if there is a storage backend
-		// noRoom is why the disk cannot take so many bytes of values, nil as a rule. See fulldisk.go.
-		noRoom     error
-		frameBytes int
+		whole   []wholeRanges // that it has, if there is a storage backend
+		// noRoom is why the disk cannot take so many bytes of values, nil as a rule, and noMemory is the same for memory. See full.go.
+		noRoom, noMemory error
+		frameBytes       int
 	}
 	taken int // of these
+}
+
+// wholeRanges are ranges of a partition that come whole.
+type wholeRanges struct {
+	partition int
+	ranges    ledger.Ranges
 }
 
 // A checkedKey is what is needed to bring a key near ahead of its merge.
@@ -102,14 +111,23 @@ func (in *Inlet) Report(dst []byte) (frame []byte, more bool) {
 	dst = in.searchOn(dst)
 	for number := range in.partitions.All {
 		if p := in.book.partitions[number]; in.reported[number] != p.news {
-			dst = binary.AppendUvarint(append(dst, kindReport), uint64(number))
-			dst, in.reported[number] = appendVectors(dst, in.level, p.seen, p.progress.Closed, p.horizon.Floor), p.news
+			dst, in.reported[number] = in.appendReport(dst, p), p.news
 		}
 	}
 	if len(dst) == empty {
 		dst = dst[:before]
 	}
 	return dst, in.search != nil
+}
+
+func (in *Inlet) appendReport(dst []byte, p *partition) []byte {
+	at := len(dst)
+	dst = appendVectors(binary.AppendUvarint(append(dst, kindReport), uint64(p.number)), in.level, p.seen, p.progress.Closed, p.horizon.Floor)
+	if len(p.ahead) > 0 && in.level >= dotsLevel {
+		dst[at] = kindReportAhead
+		dst = p.ahead.Any().Append(dst)
+	}
+	return dst
 }
 
 // searchOn takes a step of the search for missed partitions, and appends the requests for those that are searched.
@@ -124,7 +142,7 @@ func (in *Inlet) searchOn(dst []byte) []byte {
 	more := in.search.step(in.book, &in.keys, nil)
 	if in.missed.trim(in.search, &in.keys, bytesMax); !more {
 		for number := range in.search.whole.All {
-			dst = binary.AppendUvarint(append(dst, kindWant), uint64(number))
+			dst = in.appendWant(dst, number)
 		}
 		in.search = nil
 	}
@@ -142,13 +160,19 @@ func (in *Inlet) Check(frame []byte) error {
 	}
 	set := in.book.engine.Shards
 	in.checked.noRoom, in.checked.frameBytes = in.book.engine.VolumeRefusal(len(frame)), len(frame)
+	in.checked.noMemory = in.book.engine.PeerMemoryRefusal(len(frame))
 	in.checked.needs.Reset()
 	in.checked.whole = in.checked.whole[:0]
 	for r.Word(); r.More(); {
 		m.read(&r)
 		r.Require(in.partitions.Has(m.partition))
-		if m.kind == kindWhole && in.book.mayReadDisk() && !slices.Contains(in.checked.whole, m.partition) {
-			in.checked.whole = append(in.checked.whole, m.partition)
+		if whole := (wholeRanges{m.partition, m.ranges}); m.kind == kindWhole && in.book.mayReadDisk() && r.Err() == nil && !slices.Contains(in.checked.whole, whole) {
+			in.checked.whole = append(in.checked.whole, whole)
+		}
+		if m.ranges != ledger.AllRanges && r.Err() == nil {
+			if err := in.book.engine.CheckLevel(dotsLevel); err != nil {
+				return fmt.Errorf("a partition in steps: %w", err)
+			}
 		}
 		for m.hasKeys() && key.read(&r) {
 			if err := key.check(m, in.book.engine.Config().Databases); err != nil {
@@ -157,7 +181,7 @@ func (in *Inlet) Check(frame []byte) error {
 			if err := key.admit(in.book.engine); err != nil {
 				return err
 			}
-			in.checked.keys = append(in.checked.keys, checkedKey{key.database, m.partition, shard.Hash(key.key)})
+			in.checked.keys = append(in.checked.keys, checkedKey{key.database, m.partition, key.hash})
 			if in.book.mayReadDisk() {
 				in.checked.needs.Add(set, key.database, key.key)
 			}
@@ -180,6 +204,7 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 		c.BeginUnit()
 		b.merging = true
 		err = in.takeUnit(&r, token, &millis)
+		in.storeUnless(nil)
 		b.merging = false
 		c.EndUnit()
 	}
@@ -205,7 +230,7 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 	for end := len(r.Bytes) - unitBytes; r.More() && len(r.Bytes) > end && err == nil; {
 		m.read(r)
 		p := b.partitions[m.partition]
-		if in.level < dotsLevel {
+		if in.storeUnless(p); in.level < dotsLevel {
 			p.widen()
 		}
 		switch m.kind {
@@ -221,7 +246,11 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 		case kindDigest, kindFullDigest:
 			in.digests[p.number] = peerDigest{seen: slices.Clone(m.seen), sum: m.sum, isFull: m.kind == kindFullDigest}
 		}
-		if m.kind != kindOffer && err == nil && (m.hasKeys() && !in.skips(p) || p.seen.Covers(m.seen)) {
+		hasAll := err == nil && m.hasKeys() && m.ranges.To == ledger.RangeCount && !in.skips(p)
+		if hasAll && p.writer.Life() != 0 && !slices.Contains(p.passedBy, in.site) {
+			p.passedBy = append(p.passedBy, in.site)
+		}
+		if hasAll || err == nil && m.kind != kindOffer && m.ranges == ledger.AllRanges && p.seen.Covers(m.seen) {
 			b.noteCopy(in.site, p)
 			in.lagging.Remove(p.number)
 		}
@@ -259,8 +288,8 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 	in.hear(p, token)
 	x := meeting{Meeting: in.meet(p)}
 	for in.next(r) {
-		k := in.book.openHashed(in.key.database, in.key.key, in.checked.keys[in.taken-1].hash, p)
-		if k.isCache {
+		k := in.book.openHashed(in.key.database, in.key.key, in.key.hash, p)
+		if x.Mine = in.seenBefore(k); k.isCache {
 			in.mergeInCache(k, &x)
 		} else {
 			k.mergeChange(&in.key, &x)
@@ -298,6 +327,15 @@ func (in *Inlet) meet(p *partition) ledger.Meeting {
 	return ledger.Meeting{Mine: in.before, Theirs: in.message.seen}
 }
 
+// seenBefore is what a key had seen before the message, borrowed until the next key.
+func (in *Inlet) seenBefore(k *key) ledger.Vector {
+	if len(k.partition.ahead) == 0 {
+		return in.before
+	}
+	in.beforeOfKey = k.partition.seenOf(in.beforeOfKey[:0], in.before, k.reader.FirstHash)
+	return in.beforeOfKey
+}
+
 // hear takes in what the message says of the other site.
 func (in *Inlet) hear(p *partition, token uint64) {
 	b, m := in.book, &in.message
@@ -306,92 +344,23 @@ func (in *Inlet) hear(p *partition, token uint64) {
 	}
 	for _, o := range b.outlets { // so that it is not sent back what it has sent
 		if to := o.peers[p.number]; to != nil && o.site == in.site && o.heard && o.token == token {
-			to.seen.AddAll(m.seen)
+			to.seen.AddAll(m.common)
 		}
 	}
 }
 
 func (in *Inlet) finish(p *partition) {
-	p.seen.AddAll(in.message.seen)
+	in.learn(p)
 	p.changes++
 	p.news++
 	p.merges++
-	in.book.store(p)
+	in.unstored = p
 }
 
-// takeOffer asks for a partition whose tombstones the other site has collected without this one.
-func (in *Inlet) takeOffer(p *partition) {
-	if !p.seen.Covers(in.message.horizon.Floor) && in.takesFirst(p) && !in.wasRefused(p) {
-		in.miss(p)
+// storeUnless stores the partition of the last message, unless the unit goes on with that.
+func (in *Inlet) storeUnless(next *partition) {
+	if in.unstored != nil && in.unstored != next {
+		in.book.store(in.unstored)
+		in.unstored = nil
 	}
-}
-
-func (in *Inlet) miss(p *partition) {
-	if p.awaited == nil {
-		p.awaited = in
-		in.awaitedCount.Add(1)
-		in.missed.waiting.Add(p.number)
-	}
-}
-
-// isOvertaken reports whether a whole partition lacks the floor only because it was long on its way. Meanwhile a third
-// site has brought what this site asked for, or the sender has reported more. Otherwise each has collected without the other.
-func (in *Inlet) isOvertaken(p *partition) bool {
-	report := p.report(in.site)
-	return p.seen.Covers(in.message.horizon.Floor) || report != nil && report.Seen.Covers(p.horizon.Floor)
-}
-
-// takeWhole joins all keys of a partition, also those that the other site does not have.
-func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
-	b, m := in.book, &in.message
-	if p.awaited != in || in.missed.waiting.Has(p.number) || in.search != nil && in.search.whole.Has(p.number) {
-		return fmt.Errorf("it has sent all of partition %d without being asked", p.number)
-	}
-	keepsOwn := in.healing.Has(p.number) && b.site < in.site && !in.behind.Has(p.number) && p.seen.Covers(m.seen)
-	healing := in.healing.Has(p.number) || in.behind.Has(p.number) && p.seen.Covers(m.horizon.Floor)
-	in.healing.Remove(p.number)
-	p.awaited = nil
-	in.awaitedCount.Add(-1)
-	mine := in.keys.take(nil, p.number, nil)
-	if !in.canTakeWhole(*r, p) {
-		in.fallBehind(r, p)
-		return nil
-	}
-	if in.refuses(r, p, mine) {
-		return nil
-	}
-	in.behind.Remove(p.number)
-	if !m.seen.Covers(p.horizon.Floor) && (healing || !in.takesFirst(p) || in.isOvertaken(p)) {
-		return ErrStale
-	}
-	x := meeting{Meeting: in.meet(p), whole: true, healing: healing, keepsOwn: keepsOwn, level: in.level}
-	x.rejoin = rejoinOf(x.Mine, p, m)
-	var lacking keyMessage
-	for more := true; more; {
-		more = in.next(r)
-		for ; len(mine.refs) > 0; mine.refs = mine.refs[1:] {
-			n, order := mine.name(mine.refs[0]), -1
-			if more {
-				order = compareKeys(n, in.key.named)
-			}
-			if order > 0 {
-				break
-			}
-			if order < 0 {
-				in.mergeOrReplace(b.open(n.database, n.key, p), &lacking, x)
-				b.runner.CompactUnit()
-			}
-		}
-		if more {
-			in.mergeOrReplace(b.open(in.key.database, in.key.key, p), &in.key, x)
-			b.runner.CompactUnit()
-		}
-	}
-	b.counts.Transfers++
-	b.sweeps.wanted = true
-	p.seen.AddAll(m.seen)
-	p.expose() // any key may have got settled content, which has no notes
-	in.hear(p, token)
-	in.finish(p)
-	return nil
 }

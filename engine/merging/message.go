@@ -8,12 +8,14 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/slot"
+	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 )
 
 // Both directions of a link carry frames, which begin with the token of the Book that has made them:
 //
 //	frame     token 8 │ (kind │ partition │ …) …
+//	ranges    kind │ from │ to │ ahead                  before changes or whole, which then speaks only for those ranges: see steps.go
 //
 // From an Outlet:
 //
@@ -28,7 +30,9 @@ import (
 // From an Inlet:
 //
 //	report    seen │ closed │ floor
+//	ahead     the same, and the dots that only some ranges have seen
 //	want      nothing more: send it whole
+//	in steps  the same, and how many ranges a step may have
 //
 // A site below dotsLevel is sent widened vectors, and none with stable dots.
 const (
@@ -39,6 +43,9 @@ const (
 	kindReport
 	kindWant
 	kindFullDigest
+	kindRanges
+	kindWantInSteps
+	kindReportAhead
 )
 
 const (
@@ -75,16 +82,28 @@ func appendHorizon(dst []byte, level int, h *ledger.Horizon) []byte {
 
 // A message is one of a frame, but for its keys. Its memory is used again.
 type message struct {
-	kind       byte
-	partition  int
-	seen       ledger.Vector
-	horizon    ledger.Horizon
-	hasHorizon bool
-	sum        uint64
+	kind      byte
+	partition int
+	ranges    ledger.Ranges
+	// seen is what the sender has seen of those ranges, and common what it has of all.
+	seen, common ledger.Vector
+	horizon      ledger.Horizon
+	hasHorizon   bool
+	sum          uint64
 }
 
 func (m *message) read(r *ledger.Reader) {
-	m.kind, m.partition, m.seen = r.Byte(), r.Number(slot.Partitions-1), r.Vector(m.seen)
+	var ahead ledger.Vector
+	if m.kind, m.ranges = r.Byte(), ledger.AllRanges; m.kind == kindRanges {
+		m.ranges, ahead = ledger.Ranges{From: r.Number(ledger.RangeCount), To: r.Number(ledger.RangeCount)}, r.Vector(nil)
+		m.kind = r.Byte()
+		r.Require(m.ranges.From < m.ranges.To && m.hasKeys())
+	}
+	m.partition, m.common = r.Number(slot.Partitions-1), r.Vector(m.common)
+	if m.seen = m.common; len(ahead) > 0 {
+		ahead.AddAll(m.common)
+		m.seen = ahead
+	}
 	switch m.kind {
 	case kindChanges, kindWhole, kindOffer:
 		form := byte(settledHorizon)
@@ -112,6 +131,7 @@ func (m *message) hasKeys() bool { return m.kind == kindChanges || m.kind == kin
 // A keyMessage is what another site has of a key. It borrows from its frame, and its memory is used again.
 type keyMessage struct {
 	named
+	hash    uint64 // of the key
 	all     bool
 	head    ledger.Head
 	members []member // in the order of their names
@@ -131,6 +151,7 @@ func (m *keyMessage) read(r *ledger.Reader) bool {
 		return false
 	}
 	m.all, m.database, m.key = what == allMembers, r.Number(math.MaxInt32), r.Text()
+	m.hash = shard.Hash(m.key)
 	r.Head(&m.head)
 	if m.members = m.members[:0]; cap(m.members) > batchMembers {
 		m.members = nil
@@ -170,7 +191,8 @@ func (m *keyMessage) check(of *message, databases int) error {
 	if m.database >= databases {
 		return fmt.Errorf("it has a key in database %d, and there are %d here (databases)", m.database, databases)
 	}
-	ok := slot.PartitionOf(m.key) == of.partition && m.within(of.seen) && len(m.head.Deadline.Runs) == 0 &&
+	keyRange := ledger.RangeOf(m.hash)
+	ok := slot.PartitionOf(m.key) == of.partition && of.ranges.From <= keyRange && keyRange < of.ranges.To && m.within(of.seen) && len(m.head.Deadline.Runs) == 0 &&
 		!ledger.Any(m.head.Text.Writes, ledger.Shown) && !ledger.Any(m.head.Text.Writes, ledger.Expired)
 	for _, w := range m.head.Deadline.Writes {
 		ok = ok && w.Deadline != 1 // which has come even for a merge, and is none that a key can have

@@ -289,9 +289,11 @@ func TestOracleHoldsForRestoredSites(t *testing.T) {
 
 // The sites are taken out of each other's peers in two groups, which each collect their tombstones, and are put back.
 func TestOracleHoldsForSitesThatWereApart(t *testing.T) {
-	eachStory(t, oracleKeys, func(w *world) {
+	story := func(w *world) {
 		newOracle(w).tellOfAbsences(func(_ *site, work func()) { w.part(1+w.random.IntN(len(w.sites)-1), work) })
-	})
+	}
+	eachStory(t, oracleKeys, story)
+	tellStory(t, 107, oracleKeys, story) // a write that loses a conflict is stable in one group, and the winner in the other
 }
 
 // Each start begins new runs, which are folded.

@@ -42,7 +42,7 @@ type Outlet struct {
 	// needs are the keys of the first fetched of those, where values are on disk.
 	needs   shard.Needs
 	fetched int
-	// postponed are the partitions that wait for an unreadable value, and leftOut the keys that say skips. See unreadable.go.
+	// postponed are the partitions that wait for the next tick, as for an unreadable value, and leftOut the keys that say skips. See unreadable.go.
 	postponed PartitionSet
 	leftOut   unreadableKeys
 
@@ -73,8 +73,17 @@ type peer struct {
 	offer  bool
 	// wanted says that it has asked for all of it, and searched that the roll has all.
 	wanted, searched bool
-	inWave           bool          // it counts for Outlet.wave
-	room             [2]vectorRoom // of seen and floor
+	inWave           bool // it counts for Outlet.wave
+	pass
+	room [3]vectorRoom // of seen, floor and began
+}
+
+// skipped are the dots whose names are not sent, nil if all are.
+func (to *peer) skipped() ledger.Vector {
+	if to.searched {
+		return nil
+	}
+	return to.seen
 }
 
 // A search puts on a roll what the ledger has of some partitions, and of those that are wanted whole also the data.
@@ -124,7 +133,7 @@ func (b *Book) NewOutletAt(site, level int, partitions PartitionSet, wake func()
 	for number := range partitions.All {
 		peers = append(peers, peer{})
 		to := &peers[len(peers)-1]
-		o.peers[number], to.seen, to.floor = to, to.room[0][:0], to.room[1][:0]
+		o.peers[number], to.seen, to.floor, to.began = to, to.room[0][:0], to.room[1][:0], to.room[2][:0]
 	}
 	o.backlogBytes = b.backlogBytesFor(partitions)
 	b.outlets, o.level = append(b.outlets, o), level
@@ -176,11 +185,14 @@ func (o *Outlet) Hear(frame []byte) error {
 	for r.More() {
 		kind, number := r.Byte(), r.Number(slot.Partitions-1)
 		to := o.peers[number]
-		if r.Require(to != nil && (kind == kindReport || kind == kindWant)); r.Err() != nil {
+		if r.Require(to != nil && (kind == kindReport || kind == kindReportAhead || kind == kindWant || kind == kindWantInSteps)); r.Err() != nil {
 			break
 		}
-		if kind == kindWant {
-			to.wanted = true
+		if kind == kindWant || kind == kindWantInSteps {
+			if to.wanted, to.searched, to.step, to.rangesMax = true, false, (ledger.Ranges{}), 0; kind == kindWantInSteps {
+				to.rangesMax = r.Number(ledger.RangeCount)
+			}
+			o.leaveWave(to)
 			o.asked.waiting.Add(number)
 			o.wake()
 			continue
@@ -195,6 +207,9 @@ func (o *Outlet) Hear(frame []byte) error {
 			report = p.report(o.site)
 		}
 		report.Seen, report.Closed, to.floor = r.Vector(report.Seen), r.Vector(report.Closed), r.Vector(to.floor)
+		if report.Ahead = nil; kind == kindReportAhead {
+			report.Ahead = r.Vector(nil)
+		}
 		if r.Err() != nil {
 			*report = ledger.Report{Site: o.site}
 		}
@@ -232,7 +247,7 @@ func (o *Outlet) tick() {
 		if !o.isDue.Has(number) && !to.wanted {
 			o.changed.prune(number, to.seen)
 		}
-		if len(o.changed.names(number)) == 0 {
+		if o.changed.bytesOf(number) == 0 {
 			to.merges = p.merges
 		}
 		if to.owedTicks++; to.seen.Covers(to.owed) {
@@ -240,7 +255,8 @@ func (o *Outlet) tick() {
 		}
 		to.offer = !to.wanted && to.owedTicks%relayTicks == 1 && !to.seen.Covers(p.horizon.Floor) &&
 			(o.level >= dotsLevel || p.seen.Covers(to.floor)) // see takesFirst
-		if to.offer || o.postponed.Has(number) || to.owedTicks >= relayTicks || to.digests != p.digest.published {
+		to.relays = len(p.ahead) > 0 && (to.relays || to.beganTick <= p.aheadTick && o.book.ticks-p.aheadTick >= relayTicks)
+		if to.offer || to.relays || o.postponed.Has(number) || to.owedTicks >= relayTicks || to.digests != p.digest.published {
 			o.makeDue(number)
 		}
 	}
@@ -270,18 +286,20 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		o.sorted = len(o.due)
 	}
 	o.mayHoldOverdue = len(o.due) > 0 && o.book.mayHoldOverdue()
-	for frameBytes := o.frameBytes(); done < len(o.due) && len(frame)-empty < frameBytes; done++ {
-		if done >= fetched && o.lookAhead(o.due[done:]) {
+	for frameBytes, isFull := o.frameBytes(), false; done < len(o.due) && !isFull; done++ {
+		if o.plan(o.due[done]); done >= fetched && o.lookAhead(o.due[done:]) {
 			break
 		}
 		if next := done + partitionsAhead; next < len(o.due) {
 			o.prefetchForGather(o.due[next])
 		}
-		if p, to := o.book.partitions[o.due[done]], o.peers[o.due[done]]; done < fetched {
+		p, to := o.book.partitions[o.due[done]], o.peers[o.due[done]]
+		if done < fetched {
 			frame = o.sayOrPostpone(frame, p, to)
 		} else {
 			frame = o.say(frame, p, to)
 		}
+		isFull = len(frame)-empty >= frameBytes || to.step.From > 0
 	}
 	o.book.trimScratch()
 	o.sorted = max(o.sorted-done, o.fetched, 0)
@@ -331,47 +349,41 @@ func (to *peer) nextKind(p *partition) byte {
 			return kindOffer
 		}
 		return 0
-	case to.seen.Covers(p.seen) || !p.seen.Covers(to.floor): // in the second case this site is offered the partition
+	case to.seen.Covers(p.seen) && !to.relays || !p.seen.Covers(to.floor): // in the second case this site is offered the partition
 		return kindDigest
 	}
 	return kindChanges
 }
 
-// say appends what is to be said of a partition.
+// say appends what is to be said of a partition, which has been planned.
 func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
-	o.expireBeforeSending(p)
 	o.isDue.Remove(p.number)
 	o.postponed.Remove(p.number)
-	begin := func(kind byte, seen ledger.Vector) {
-		dst = appendVectors(binary.AppendUvarint(append(dst, kind), uint64(p.number)), o.level, seen)
-	}
-	switch to.nextKind(p) {
-	case 0:
+	switch kind := to.nextKind(p); {
+	case kind == 0:
 		return dst
-	case kindOffer:
-		begin(kindOffer, p.seen)
+	case kind == kindOffer:
 		to.offer = false
-		return appendVectors(dst, o.level, p.horizon.Settled, p.horizon.Floor)
-	case kindWhole:
-		begin(kindWhole, p.seen)
-		dst = o.appendKeys(appendHorizon(dst, o.level, &p.horizon), p, nil)
-		to.wanted, to.searched = false, false
-		o.leaveWave(to)
-	case kindDigest:
-		return o.appendDigest(dst, p, to)
-	case kindChanges:
-		if begin(kindChanges, p.seen); to.risen == p.risen {
-			dst = append(dst, noHorizon)
-		} else {
-			dst = appendHorizon(dst, o.level, &p.horizon)
-		}
-		dst = o.appendKeys(dst, p, to)
+		return appendVectors(o.beginMessage(dst, kindOffer, p, p.seen), o.level, p.horizon.Settled, p.horizon.Floor)
+	case kind == kindDigest:
+	case o.level < dotsLevel && len(p.ahead) > 0:
+		o.postpone(p, to)
+		return dst
+	default:
+		dst = o.sayStep(dst, kind, p, to)
 	}
-	p.expose()
-	o.noteGathered()
-	to.seen.AddAll(p.seen)
-	to.risen = p.risen
 	return o.appendDigest(dst, p, to)
+}
+
+// postpone leaves a partition to the next tick.
+func (o *Outlet) postpone(p *partition, to *peer) {
+	o.isDue.Remove(p.number)
+	o.postponed.Add(p.number)
+	o.leaveWave(to) // or no other wave would begin
+}
+
+func (o *Outlet) beginMessage(dst []byte, kind byte, p *partition, seen ledger.Vector) []byte {
+	return appendVectors(binary.AppendUvarint(append(dst, kind), uint64(p.number)), o.level, seen)
 }
 
 func (o *Outlet) leaveWave(to *peer) {
@@ -387,21 +399,19 @@ func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
 		if level < documentLevel || o.book.levels.withholds(p.number, level) {
 			kind, level = kindDigest, topology.FirstLevel
 		}
-		dst = appendVectors(binary.AppendUvarint(append(dst, kind), uint64(p.number)), o.level, d.seen)
-		dst, to.digests = binary.LittleEndian.AppendUint64(dst, d.sumAt(level)), d.published
+		dst, to.digests = binary.LittleEndian.AppendUint64(o.beginMessage(dst, kind, p, d.seen), d.sumAt(level)), d.published
 	}
 	return dst
 }
 
-// appendKeys appends what a peer lacks of the keys on the roll, or, without one, all of them.
-func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
-	var seen ledger.Vector
-	fresh := false
-	if to != nil {
-		seen, fresh, to.merges = to.seen, to.merges == p.merges, p.merges
+// appendKeys appends what a peer lacks of the keys in some ranges of the roll, or all of those keys if it is sent the partition whole.
+func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer, ranges ledger.Ranges) []byte {
+	seen, fresh := to.skipped(), to.merges == p.merges
+	if ranges == ledger.AllRanges {
+		to.merges = p.merges
 	}
-	o.book.key.to = recipient{seen: seen, whole: to == nil, level: o.level}
-	taken := o.changed.take(o.refs, p.number, seen)
+	o.book.key.to = recipient{seen: seen, whole: to.searched, level: o.level}
+	taken := o.changed.take(o.refs, p.number, ranges, seen)
 	if o.refs = taken.refs; cap(o.refs) > batchMembers {
 		o.refs = nil
 	}
@@ -410,7 +420,7 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 		names = taken.nextKey(names[:0])
 		switch first := &names[0]; {
 		case o.leftOut != nil && o.leftOut.has(o.book.open(first.database, first.key, p)):
-		case to == nil:
+		case to.searched:
 			dst = o.book.open(first.database, first.key, p).appendWhole(dst)
 		case fresh && !slices.ContainsFunc(names, func(n named) bool { return len(n.sent) == 0 || o.book.key.to.cannotRead(n.member) }):
 			dst = appendSent(dst, names)
@@ -418,7 +428,7 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer) []byte {
 			dst = o.book.open(first.database, first.key, p).appendNews(dst, names, seen)
 		}
 	}
-	if o.names = names; cap(names) > batchMembers || len(taken.bytes) > frameBytesMax { // they would keep a long roll in memory
+	if o.names = names; cap(names) > batchMembers || taken.bytes > frameBytesMax { // they would keep a long roll in memory
 		o.names = nil
 	}
 	return append(dst, endOfKeys)

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"hyperkv/internal/slot"
+	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 )
 
@@ -17,6 +18,12 @@ type partition struct {
 	horizon  ledger.Horizon
 	room     [2]vectorRoom // of seen and of the floor
 	progress ledger.Progress
+	// ahead is what some ranges have seen beyond that, and floorAhead is their floor. It has last grown at aheadTick. See steps.go.
+	ahead      ledger.Ahead
+	floorAhead ledger.Vector
+	aheadTick  int
+	// passedBy are the sites that have sent all that they had, also ahead, since the book was opened. Life 0 needs none.
+	passedBy []uint8
 	// reports are the last of each site since the book was opened.
 	reports []ledger.Report
 
@@ -33,10 +40,11 @@ type partition struct {
 	// These count up: changes with any change of keys or seen, news with all that a report says, risen with the horizon.
 	changes, news, risen uint64
 	merges               uint64 // messages that have changed it, and removals of unsent keys
-	// awaited is the inlet that has asked for all of it, if one has.
-	awaited *Inlet
-	digest  digest
-	audited runningSum
+	// awaited is the inlet that has asked for all of it, if one has. The ranges below awaitedFrom have arrived.
+	awaited     *Inlet
+	awaitedFrom int
+	digest      digest
+	audited     runningSum
 	// repair paces the search for copies of unreadable keys, and repairs counts its attempts.
 	repair  pacing
 	repairs int
@@ -52,9 +60,10 @@ const unconfirmedStartsMax = 64
 // begin lets another writer give out the dots from a time on. The span of life 0 goes back to the site's first dot: an empty site
 // that takes the site_id of a lost one claims nothing of that.
 func (p *partition) begin(w ledger.Writer, millis int64) {
-	p.writer, p.begun = w, max(ledger.NumberAt(millis), p.seen.Last(w.Site())+1)-1
+	known := slices.Concat(p.seen, p.ahead.Any())
+	p.writer, p.begun = w, max(ledger.NumberAt(millis), known.Last(w.Site())+1)-1
 	p.closed, p.spanAfter = ledger.Vector{{Last: ledger.DotOf(w, p.begun)}}, p.begun
-	for _, s := range p.seen {
+	for _, s := range known {
 		if w.Life() == 0 && s.Last.Site() == w.Site() {
 			p.spanAfter = min(p.spanAfter, s.After)
 		}
@@ -102,14 +111,15 @@ var partitionKeys = sync.OnceValue(func() (keys *[slot.Partitions][]byte) {
 // A partition is stored as:
 //
 //	version │ seen │ settled │ floor          each widened
-//	flags │ seen │ start                      as far as the flags say; nothing without flags
+//	flags │ seen │ start │ ahead │ floor      as far as the flags say; nothing without flags
 //
 // The start is the writer's span while that is empty. Releases up to 0.6.0 read the first line, and take any flag for storedNew,
-// which only makes a node wait for its peers before it is ready.
+// which only makes a node wait for its peers before it is ready. They could not send the keys of ranges that are ahead, so such a partition
+// has a version that they refuse.
 const (
-	storedVersion = 1
+	storedVersion, storedAheadVersion = 1, 2
 
-	storedNew, storedSpans, storedStart = 1, 2, 4
+	storedNew, storedSpans, storedStart, storedAhead = 1, 2, 4, 8
 )
 
 // load reads a partition. Its writer is then the one that had yet to give out a dot, if there was one.
@@ -119,8 +129,8 @@ func (b *Book) load(p *partition) (found bool, err error) {
 		return false, nil
 	}
 	r, h := ledger.Reader{Bytes: e.Bytes()}, &p.horizon
-	if version := r.Byte(); version != storedVersion {
-		return false, fmt.Errorf("the ledger has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", version, storedVersion)
+	if version := r.Byte(); version != storedVersion && version != storedAheadVersion {
+		return false, fmt.Errorf("the ledger has version %d, and this HyperKV knows %d: start the HyperKV that wrote it", version, storedAheadVersion)
 	}
 	p.seen, h.Settled, h.Floor = r.Vector(p.seen), r.Vector(h.Settled), r.Vector(h.Floor)
 	if !r.More() {
@@ -134,6 +144,9 @@ func (b *Book) load(p *partition) (found bool, err error) {
 	if flags&storedStart != 0 {
 		start := r.Span()
 		p.writer, p.spanAfter = start.Last.Writer(), start.After
+	}
+	if flags&storedAhead != 0 {
+		p.ahead, p.floorAhead = r.Ahead(), r.Vector(nil)
 	}
 	return true, r.Err()
 }
@@ -154,6 +167,10 @@ func (b *Book) store(p *partition) {
 		stored = ledger.Span{After: p.spanAfter, Last: first}.Append(stored)
 		stored[flagsAt] |= storedStart
 	}
+	if len(p.ahead) > 0 {
+		stored = p.floorAhead.Append(p.ahead.Append(stored))
+		stored[0], stored[flagsAt] = storedAheadVersion, stored[flagsAt]|storedAhead
+	}
 	if stored[flagsAt] == 0 {
 		stored = stored[:flagsAt]
 	}
@@ -167,6 +184,7 @@ func (b *Book) recall() error {
 		for d := range n.dots {
 			switch {
 			case d.Site() != b.site || p.seen.Has(d):
+			case len(p.ahead) > 0 && p.seenOf(nil, nil, shard.Hash(n.key)).Has(d): // a peer has brought it back
 			case d.Writer() == p.writer:
 				p.seen.Add(ledger.Span{After: p.spanAfter, Last: d})
 			default:

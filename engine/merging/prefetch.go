@@ -21,14 +21,14 @@ func prefetchAll[T any](at *T) {
 
 // prefetchEnd asks for the place of the partition's next name.
 func (r *roll) prefetchEnd(partition int) {
-	if names := r.names(partition); len(names) < cap(names) {
+	if names := r.list(partition).names; len(names) < cap(names) {
 		prefetch.Lines(unsafe.Pointer(&names[:cap(names)][len(names)]), min(cap(names)-len(names), nameBytesUsual))
 	}
 }
 
 // prefetchStart asks for the partition's first names.
 func (r *roll) prefetchStart(partition int) {
-	if names := r.names(partition); len(names) > 0 {
+	if names := r.list(partition).names; len(names) > 0 {
 		prefetch.Lines(unsafe.Pointer(&names[0]), min(len(names), 2*nameBytesUsual))
 	}
 }

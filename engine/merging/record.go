@@ -325,7 +325,7 @@ func (k *key) announce(member []byte, dot ledger.Dot, sent []byte, own bool) {
 	for _, o := range k.outlets {
 		o.note(k.partition.number, &n, k.reader.FirstHash, own)
 	}
-	if in := k.partition.awaited; in != nil && !in.missed.waiting.Has(k.partition.number) {
+	if in := k.partition.awaited; in != nil && !in.missed.waiting.Has(k.partition.number) && ledger.RangeOf(k.reader.FirstHash) >= k.partition.awaitedFrom {
 		in.keys.add(k.partition.number, named{database: k.database, key: k.name})
 	}
 }

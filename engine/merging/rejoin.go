@@ -35,7 +35,8 @@ func rejoinOf(seen ledger.Vector, p *partition, m *message) rejoin {
 	// Their intersection would not do: a span that is widened reaches into the site's lost past.
 	missed := len(h.Settled) > 0 && !slices.ContainsFunc(seen, func(s ledger.Span) bool { return h.Settled.Has(s.Last) }) &&
 		!slices.ContainsFunc(h.Settled, func(s ledger.Span) bool { return seen.Has(ledger.DotOf(s.Last.Writer(), s.After+1)) })
-	return rejoin{isBehind: !seen.Covers(h.Floor), isApart: !m.seen.Covers(p.horizon.Floor), settled: h.Settled, missedSettled: missed}
+	isApart := !m.seen.Covers(p.horizon.Floor) || !m.seen.Covers(p.floorAhead)
+	return rejoin{isBehind: !seen.Covers(h.Floor), isApart: isApart, settled: h.Settled, missedSettled: missed}
 }
 
 // takesFirst reports whether this site is to take the partition whole, given the sender's last message. If each lacks the other's floor,

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"iter"
 	"math"
 
 	"hyperkv/internal/slot"
@@ -28,16 +29,55 @@ func (r *roll) list(partition int) *nameList {
 	return &(*block)[partition%rollBlock]
 }
 
-// A nameList is the names of one partition.
+// A nameList is the names of one partition, or of one of its ranges.
 type nameList struct {
 	// names are (dot │ database │ key │ member │ sent) …
 	names []byte
 	// lastBytes is the length of the last name, 0 if that is not known, and lastHash the hash of its key. With the hash, most
 	// additions need not read the names, which have left the processor's cache.
 	lastBytes, lastHash uint32
+	// byRange has the names instead once the list is split: when it is long, or when only some ranges are asked for.
+	byRange *[ledger.RangeCount]nameList
 }
 
-func (r *roll) names(partition int) []byte { return r.list(partition).names }
+// unsplitBytesMax is how long a list may be without being split.
+const unsplitBytesMax = 256 << 10
+
+// lists returns the lists that have the names of some ranges: one for each range if splits is set.
+func (r *roll) lists(partition int, ranges ledger.Ranges, splits bool) []nameList {
+	l := r.list(partition)
+	if l.byRange == nil && !splits && ranges == ledger.AllRanges {
+		return r.blocks[partition/rollBlock][partition%rollBlock:][:1]
+	}
+	if l.byRange == nil {
+		names := l.names
+		*l, r.bytes = nameList{byRange: new([ledger.RangeCount]nameList)}, r.bytes-len(names)
+		for in := (ledger.Reader{Bytes: names}); in.More(); {
+			r.add(partition, readNamed(&in))
+		}
+	}
+	return l.byRange[ranges.From:ranges.To]
+}
+
+// each yields the names of some ranges. None may be added meanwhile.
+func (r *roll) each(partition int, ranges ledger.Ranges) iter.Seq[named] {
+	return func(yield func(named) bool) {
+		for _, l := range r.lists(partition, ranges, false) {
+			for in := (ledger.Reader{Bytes: l.names}); in.More(); {
+				if !yield(readNamed(&in)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (r *roll) bytesOf(partition int) (bytes int) {
+	for _, l := range r.lists(partition, ledger.AllRanges, false) {
+		bytes += len(l.names)
+	}
+	return bytes
+}
 
 // A named is the head of a key, or a member, and the dot for which it is on a roll.
 type named struct {
@@ -63,11 +103,14 @@ func readNamed(r *ledger.Reader) named {
 	return named{dot: ledger.Dot(r.Word()), database: r.Number(shard.LedgerFirst), key: r.Text(), member: r.Text(), sent: r.Text()}
 }
 
-func (r *roll) add(partition int, n named) { r.addHashed(partition, &n, 0) }
+func (r *roll) add(partition int, n named) { r.addHashed(partition, &n, shard.Hash(n.key)) }
 
 // addHashed is add for a caller that has the hash of the key.
 func (r *roll) addHashed(partition int, n *named, hash uint64) {
 	l := r.list(partition)
+	if l.byRange != nil || len(l.names) > unsplitBytesMax {
+		l = &r.lists(partition, ledger.AllRanges, true)[ledger.RangeOf(hash)]
+	}
 	all := l.names
 	if l.lastBytes > 0 && l.lastHash == uint32(hash) { // a key may change again and again
 		last := len(all) - int(l.lastBytes)
@@ -76,14 +119,13 @@ func (r *roll) addHashed(partition int, n *named, hash uint64) {
 			all = all[:last]
 		}
 	}
-	r.set(partition, n.append(all))
+	r.set(l, n.append(all))
 	if bytes := len(l.names) - len(all); bytes <= math.MaxInt32 {
 		l.lastBytes, l.lastHash = uint32(bytes), uint32(hash)
 	}
 }
 
-func (r *roll) set(partition int, names []byte) {
-	l := r.list(partition)
+func (r *roll) set(l *nameList, names []byte) {
 	r.bytes += len(names) - len(l.names)
 	if len(names) == 0 && cap(names) > rollBytesKept {
 		names = nil
@@ -91,17 +133,35 @@ func (r *roll) set(partition int, names []byte) {
 	l.names, l.lastBytes = names, 0
 }
 
+// remove removes the names of some ranges.
+func (r *roll) remove(partition int, ranges ledger.Ranges) {
+	lists := r.lists(partition, ranges, false)
+	for i := range lists {
+		r.set(&lists[i], lists[i].names[:0])
+	}
+	r.joinIfEmpty(partition)
+}
+
+func (r *roll) joinIfEmpty(partition int) {
+	if l := r.list(partition); l.byRange != nil && r.bytesOf(partition) == 0 {
+		l.byRange = nil
+	}
+}
+
 // prune removes those whose dots a site has seen.
 func (r *roll) prune(partition int, seen ledger.Vector) {
-	all := r.names(partition)
-	kept := all[:0]
-	for in := (ledger.Reader{Bytes: all}); in.More(); {
-		from := in.Bytes
-		if !seen.Has(readNamed(&in).dot) {
-			kept = append(kept, from[:len(from)-len(in.Bytes)]...)
+	lists := r.lists(partition, ledger.AllRanges, false)
+	for i := range lists {
+		kept := lists[i].names[:0]
+		for in := (ledger.Reader{Bytes: lists[i].names}); in.More(); {
+			from := in.Bytes
+			if !seen.Has(readNamed(&in).dot) {
+				kept = append(kept, from[:len(from)-len(in.Bytes)]...)
+			}
 		}
+		r.set(&lists[i], kept)
 	}
-	r.set(partition, kept)
+	r.joinIfEmpty(partition)
 }
 
 func compareNamed(a, b named) int {

@@ -26,7 +26,7 @@ func TestRollGivesEachNameWithItsLastWrite(t *testing.T) {
 			last[string(n.member)] = n
 		}
 	}
-	all := r.take(nil, 0, nil)
+	all := r.take(nil, 0, ledger.AllRanges, nil)
 	taken := all.nextKey(nil)
 	if len(taken) != members {
 		t.Fatalf("%d names are taken, want %d", len(taken), members)
@@ -56,7 +56,7 @@ func TestRollGivesKeysInOrderWithFewBytesForEachName(t *testing.T) {
 	slices.SortFunc(want, compareNamed)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	taken := r.take(nil, 0, nil)
+	taken := r.take(nil, 0, ledger.AllRanges, nil)
 	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > 40*names {
 		t.Errorf("%d bytes are allocated for each name", (after.TotalAlloc-before.TotalAlloc)/names)
 	}

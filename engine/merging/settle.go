@@ -93,14 +93,15 @@ func (b *Book) isStable(p *partition) bool {
 func (b *Book) hasAllOwnChanges(p *partition, peers []Peer) bool {
 	return len(peers) > 0 && !slices.ContainsFunc(peers, func(peer Peer) bool {
 		known := p.report(uint8(peer.Site))
-		return known == nil || !p.seen.Covers(known.Seen.Of(b.site))
+		return known == nil || !p.seen.Covers(known.Seen.Of(b.site)) ||
+			!p.seen.Covers(known.Ahead.Of(b.site)) && !slices.Contains(p.passedBy, known.Site)
 	})
 }
 
 // beginLifeZero also takes a dot that stands for the site's other lives, so that they leave all vectors.
 func (b *Book) beginLifeZero(p *partition) {
 	p.begin(ledger.WriterOf(b.site, 0), b.engine.NowMillis())
-	if slices.ContainsFunc(p.seen, func(s ledger.Span) bool { return s.Last.Site() == b.site && s.Last.Writer() != p.writer }) {
+	if len(p.ahead) > 0 || slices.ContainsFunc(p.seen, func(s ledger.Span) bool { return s.Last.Site() == b.site && s.Last.Writer() != p.writer }) {
 		p.nextDot(b.engine.NowMillis())
 	}
 	b.store(p)

@@ -42,6 +42,9 @@ func tellStory(t *testing.T, seed uint64, keys []string, tell func(w *world)) {
 		if seed%3 == 0 {
 			w.searchInWaves()
 		}
+		if seed%7 < 3 {
+			w.sendInSteps()
+		}
 		defer func() {
 			if r := recover(); r != nil {
 				w.fail("%v\n%s", r, debug.Stack())
@@ -57,6 +60,14 @@ func (w *world) searchInWaves() {
 	w.waveBytes = 1
 	for _, s := range w.sites {
 		s.each(func(b *Book) { b.waveBytes = w.waveBytes })
+	}
+}
+
+// sendInSteps has the sites send one key at a time, also those that start later.
+func (w *world) sendInSteps() {
+	w.atomicBytes = 1
+	for _, s := range w.sites {
+		s.each(func(b *Book) { b.atomicBytes = w.atomicBytes })
 	}
 }
 

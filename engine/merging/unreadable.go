@@ -211,9 +211,7 @@ func (o *Outlet) sayOrPostpone(dst []byte, p *partition, to *peer) []byte {
 	if o.loadToSend(p) {
 		return o.say(dst, p, to)
 	}
-	o.isDue.Remove(p.number)
-	o.postponed.Add(p.number)
-	o.leaveWave(to) // or no other wave would begin
+	o.postpone(p, to)
 	return dst
 }
 

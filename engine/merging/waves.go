@@ -3,6 +3,7 @@ package merging
 import (
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/slot"
+	"hyperkv/shard/ledger"
 )
 
 // Before a partition is transferred, both ends search their keys for the partition's names. The names of all partitions would take
@@ -47,12 +48,12 @@ func (w *waves) trim(s *search, r *roll, bytesMax int) {
 	}
 	var bytes int
 	for number := range s.whole.All {
-		bytes += len(r.names(number))
+		bytes += r.bytesOf(number)
 	}
 	if size := s.whole.Len(); bytes > bytesMax && size > 1 {
 		w.size = size / 2
 		for number := range s.whole.Without(s.whole.first(w.size)).All {
-			r.set(number, nil)
+			r.remove(number, ledger.AllRanges)
 			s.whole.Remove(number)
 			w.waiting.Add(number)
 		}

@@ -68,9 +68,10 @@ type world struct {
 	sites  []*site
 	links  map[[2]*site][]*link // from, to
 	// backlog is site_backlog.
-	backlog   int
-	waveBytes int  // see Book.waveBytes
-	grows     bool // sites may come
+	backlog     int
+	waveBytes   int  // see Book.waveBytes
+	atomicBytes int  // see Book.atomicBytes
+	grows       bool // sites may come
 	// policy makes the sites caches, with more memory than they need: see evict.
 	policy    string
 	shardsMin int
@@ -207,6 +208,7 @@ func (s *site) start(before func()) {
 			s.fail("open: %v", err)
 		}
 		s.books[sh.Index].ignoresLateWrites, s.books[sh.Index].waveBytes = s.firstRelease, s.waveBytes
+		s.books[sh.Index].atomicBytes = s.atomicBytes
 	}
 	s.tellOfPeers()
 }
@@ -570,7 +572,7 @@ func (s *site) describe(key string) (lines string) {
 func (s *site) seen(key string) (v ledger.Vector) {
 	s.each(func(b *Book) {
 		if p := b.partitions[slot.PartitionOf([]byte(key))]; p != nil {
-			v = slices.Clone(p.seen)
+			v = b.open(0, []byte(key), p).seen()
 		}
 	})
 	return v

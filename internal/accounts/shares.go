@@ -77,6 +77,8 @@ var (
 	LeaderReserve = share(Values, 10, 0, 0, never, "free memory below which a leader keeps to the share of its slots")
 
 	IndexGrace = share(Indexes, 16, 0, 0, always, "indexing of the writes that were accepted before the limit")
+	// With PeerGrace, a site that is as full as its peers still takes their last writes.
+	PeerGrace = share(Indexes, 32, 0, 0, never, "the part of that which the changes of other sites may take")
 	// AcceptedIndexes is wide because a transaction is accepted whole, and because an index grows with the number of shards.
 	AcceptedIndexes = share(Indexes, 2, 0, 0, never, "as a part of a tenant's quota: how far the index of accepted documents may exceed that")
 
@@ -114,6 +116,7 @@ var (
 	StagedRecords  = share(Buffers, 256, 2*mib, 0, refusing, "AOF records of all shards that are staged and not yet in a segment")
 	LinkFrames     = share(Buffers, 1024, mib, 0, refusing, "one frame for each link to a site")
 	LongFrames     = share(Buffers, 1024, 2*mib, 0, refusing, "longer frames to or from one site, beside one frame of any length")
+	AtomicMessage  = share(Buffers, 32, mib, 64*mib, never, "size up to which a partition travels between sites at once, beside one key of any size")
 	BackupCopy     = share(Buffers, 4, 0, 0, never, "a partial backup's copy of a shard group, with a backend")
 	// The floor of PeerBacklog keeps a burst of writes from ending a healthy link.
 	PeerBacklog = share(Buffers, 16, 4*mib, 0, never, "changes that wait for one site, with eviction or a backend")

@@ -28,20 +28,10 @@ var indexBuild = &knownFault{
 }
 
 var knownFaults = []*knownFault{indexBuild, {
-	cause:   "a site takes a partition whole, at six times its size",
-	symptom: memoryExceeded, in: "sites hot|few hot|list|set|zset|stream|carts outage|disaster|add-site",
+	cause:   "a site exchanges a large collection at once, at six times its size",
+	symptom: memoryExceeded, in: "sites few list|set|zset|stream|carts outage|disaster|add-site",
 	ceiling: func(w *world) int64 { return 6 * w.peakBytes() },
-	witness: "seed=2 setup=two-sites apps=loader tags=hot fill=100% when=at-limit events=add-site@0:0-1",
-}, {
-	cause:   "a site merges all changes of a partition at once, which blocks its shard",
-	symptom: delaysBystander, in: "sites hot outage|disaster|add-site",
-	ceiling: func(w *world) int64 { return w.cpuForData(100*time.Microsecond, 50*time.Nanosecond) },
-	witness: "seed=381530 setup=two-sites max_memory=320MiB shards=8 apps=articles value=10B tags=hot fill=100% events=cut@3:0-11",
-}, {
-	cause:   "sites that were cut off take the sum of their writes",
-	symptom: memoryExceeded, in: "sites memory outage|disaster",
-	ceiling: func(w *world) int64 { return max(w.peakBytes()-w.memoryBytes(), 0) * 5 / 4 },
-	witness: "seed=7 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9",
+	witness: "seed=2 setup=two-sites apps=queue value=10KB collections=few fill=100% when=at-limit events=add-site@0:0-1",
 }}
 
 // faultOf returns nil for a finding that no known fault explains.

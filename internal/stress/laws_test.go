@@ -57,7 +57,10 @@ const (
 	vacuous symptom = "0/vacuous"
 )
 
-func (s story) anonymousBytesMax() int64 { return accounts.Bound(s.memoryBytes()) }
+func (w *world) anonymousBytesMax() int64 { return accounts.Bound(w.limitBytes()) }
+
+// limitBytes is max_memory as it is now.
+func (w *world) limitBytes() int64 { return w.memoryBytes() + w.addedBytes.Load() }
 
 // peakBytesMax is anonymousBytesMax with what the manual adds for this server.
 func (s *server) peakBytesMax() int64 {
@@ -94,6 +97,7 @@ const (
 	exitOnLock
 	quotaBySlots
 	fullCopy
+	fullSite
 	slowReplica
 	keptFile
 	heldLog
@@ -108,6 +112,7 @@ var exceptions = []exception{
 	exitAtFirstStart: {"", "backend disaster full-disk", "reference/durability.md", "A first start that cannot create its backend fails"},
 	exitOnLock:       {"", "backup", "troubleshooting.md", "another process uses it"},
 	fullCopy:         {"", "tight links", "reference/storage.md", "replicas and followers still apply all writes"},
+	fullSite:         {"", "sites", "sites.md", "needs memory for the writes of all sites"},
 	quotaBySlots:     {"", "tenant nodes hot|few", "reference/tenants.md", "also if a hash tag puts all keys there"},
 	slowReplica:      {"", "replicated|followed outage|disaster", "reference/memory.md", "output for slow replicas"},
 	keptFile:         {"", "lmdb", "storage.md", "file never shrinks"},

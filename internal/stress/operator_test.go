@@ -215,3 +215,11 @@ func (w *world) addDiskSpace() {
 		w.must(exec.Command("mount", "-o", "remount,size="+itoa(8*tightDiskBytes), s.disk).Run())
 	}
 }
+
+// addMemory is for sites that have each accepted writes up to their limits.
+func (w *world) addMemory() {
+	w.addedBytes.Store(int64(len(w.sites)-1) * w.memoryBytes())
+	for _, s := range w.members() {
+		w.tell(s, "CONFIG", "SET", "maxmemory", itoa(int(w.limitBytes())))
+	}
+}

@@ -148,7 +148,7 @@ func (s *server) hasNoTombstones() error {
 // hasFreedMemory allows an empty server what law 3 allows beyond max_memory.
 func (s *server) hasFreedMemory() error {
 	dataset, err := s.info("memory", "used_memory_dataset")
-	if anonymous := s.anonymousBytes(); dataset > s.world.memoryBytes()/8 || anonymous > s.world.anonymousBytesMax()-s.world.memoryBytes() {
+	if anonymous := s.anonymousBytes(); dataset > s.world.memoryBytes()/8 || anonymous > s.world.anonymousBytesMax()-s.world.limitBytes() {
 		return fmt.Errorf("without keys it counts %d MiB of data, and has %d MiB of anonymous memory", dataset/mib, anonymous/mib)
 	}
 	return err

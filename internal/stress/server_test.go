@@ -69,7 +69,7 @@ func (s *server) flags() []string {
 	if s.site == nil {
 		return append(flags, "--site-id", "0") // the spare may be given a site's backup
 	}
-	flags = append(flags, "--max-memory", itoa(int(w.memoryBytes())), "--worker-threads", itoa(w.number("shards")))
+	flags = append(flags, "--max-memory", itoa(int(w.limitBytes())), "--worker-threads", itoa(w.number("shards")))
 	for _, c := range w.choices {
 		flags = append(flags, strings.Fields(c.flags)...)
 	}

@@ -62,13 +62,13 @@ func (w *world) mayHaveEvicted(hasTTL bool) bool {
 
 // watchMemory applies law 3 to the server's peak.
 func (s *server) watchMemory() {
-	var peak, logged int64
+	var peak, most, logged int64
 	var peakAt time.Time
 	for sleep(s.world.ctx, 20*time.Millisecond) {
-		if now := s.anonymousBytes(); now > peak && s.isJudged.Load() {
-			peak, peakAt = now, time.Now().UTC()
+		if now, allowed := s.anonymousBytes(), s.peakBytesMax(); now-allowed > peak-most && s.isJudged.Load() {
+			peak, most, peakAt = now, allowed, time.Now().UTC()
 		}
-		if peak > max(s.world.anonymousBytesMax(), logged*5/4) {
+		if peak > logged*5/4 {
 			logged = peak
 			s.world.history.Println(s, "has", peak/mib, "MiB")
 			s.world.watchers.Go(s.explainMemory)
@@ -78,7 +78,7 @@ func (s *server) watchMemory() {
 			break
 		}
 	}
-	if most := s.peakBytesMax(); peak > most {
+	if peak > most {
 		s.world.reportAmount(memoryExceeded, peak-most, "%v had %d MiB of anonymous memory at %s, and may have %d",
 			s, peak/mib, peakAt.Format("15:04:05.000"), most/mib)
 	}

@@ -55,6 +55,8 @@ type world struct {
 	halfFullAt atomic.Pointer[time.Time]
 	// digests counts each beginning and each end of a comparison of the sites, so it is odd during one.
 	digests atomic.Int64
+	// addedBytes is by how much the operator has raised max_memory.
+	addedBytes atomic.Int64
 	// commands counts the writes that the applications have sent.
 	commands atomic.Int64
 	// isIdle says that not even the watchers send requests.

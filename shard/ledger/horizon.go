@@ -30,6 +30,8 @@ type Report struct {
 	Seen Vector
 	// Closed are those of its own dots behind which it continues no Run.
 	Closed Vector
+	// Ahead are the dots that only some of its ranges have seen.
+	Ahead Vector
 }
 
 // Progress moves the horizon of a partition.

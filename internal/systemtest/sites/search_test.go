@@ -45,7 +45,13 @@ func TestSitesIndexWhatBothHaveAcceptedUpToTheirLimits(t *testing.T) {
 					s.do("FT.SEARCH books year LIMIT 0 0") // waits for the index, so that the next write counts it
 				}
 			}
-			all[0].do("CRDT.RESUME 2")
+			if all[0].do("CRDT.RESUME 2"); name != "quota" {
+				awaitNoRoom(all...)
+				limit = append([]string{"--max-memory", "96mb"}, limit[2:]...)
+				for _, s := range all {
+					s.do("FT.SEARCH books year LIMIT 0 0", "CONFIG SET maxmemory 96mb")
+				}
+			}
 			agree(all...)
 			all[1].kill()
 			all[1].start(limit...)

@@ -1,14 +1,17 @@
 package merging
 
 import (
+	"cmp"
+
+	"hyperkv/internal/accounts"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
 
-// A site whose disk is full refuses growth from its peers too, but needs their removals to get room. A message is all or nothing,
-// and may have both:
+// A site whose disk or memory is full refuses growth from its peers too, but needs their removals to get room. A message is all or
+// nothing, and may have both:
 //
-//  1. A message with values is taken only if it frees twice what it brings, and so counts as a deletion.
+//  1. A message with values is taken only if it frees what it brings. On a full disk it must free twice that, and so counts as a deletion.
 //  2. Otherwise its partition is refused for the rest of the link, since later messages build on this one. The others go on.
 //  3. The link ends when there is room, and the next one sends the keys as they are by then. It also ends, after a pause, if
 //     a refused partition has changed again: by now its removals may outweigh its values.
@@ -33,11 +36,15 @@ func (in *Inlet) Refusal() error {
 		return nil
 	}
 	paused := e.NowMillis()-r.lastMillis > max(refusalMillisMin, refusalTimes*(r.lastMillis-in.beganMillis))
-	if r.outdated && paused || e.VolumeRefusal(r.frameBytes) == nil {
+	spare := int(accounts.PeerGrace.Of(e.MaxMemory()) / 2) // or the link would begin again for each freed key
+	if r.outdated && paused || e.VolumeRefusal(r.frameBytes) == nil && e.PeerMemoryRefusal(r.frameBytes+spare) == nil {
 		return r.cause
 	}
 	return nil
 }
+
+// Refuses returns why some partitions take no changes, nil as a rule.
+func (in *Inlet) Refuses() error { return in.refused.cause }
 
 // wasRefused reports whether a message, which is not taken then, is of a refused partition.
 func (in *Inlet) wasRefused(p *partition) bool {
@@ -49,12 +56,13 @@ func (in *Inlet) wasRefused(p *partition) bool {
 // refuses is steps 1 and 2 for a message with keys, which it skips if it returns true. mine are the keys of a partition that comes whole.
 func (in *Inlet) refuses(r *ledger.Reader, p *partition, mine takenNames) bool {
 	if !in.wasRefused(p) {
-		if in.checked.noRoom == nil || in.isDeletion(*r, p, mine) {
+		cause := cmp.Or(in.checked.noRoom, in.checked.noMemory)
+		if cause == nil || in.isDeletion(*r, p, mine) {
 			return false
 		}
 		refused := &in.refused
 		refused.partitions.Add(p.number)
-		refused.cause, refused.frameBytes = in.checked.noRoom, max(refused.frameBytes, in.checked.frameBytes)
+		refused.cause, refused.frameBytes = cause, max(refused.frameBytes, in.checked.frameBytes)
 		refused.lastMillis = in.book.engine.NowMillis()
 	}
 	for in.next(r) {
@@ -73,9 +81,16 @@ func (in *Inlet) isDeletion(r ledger.Reader, p *partition, mine takenNames) bool
 		}
 	}
 	for theirs := new(keyMessage); theirs.read(&r); {
-		if brought += theirs.valueBytes(); !whole {
-			freed += b.open(theirs.database, theirs.key, p).replacedBytes(theirs)
+		k := b.open(theirs.database, theirs.key, p)
+		if brought += theirs.valueBytes(); !in.unreadable.has(k) {
+			brought += k.newCounterBytes(theirs)
 		}
+		if !whole {
+			freed += k.replacedBytes(theirs)
+		}
+	}
+	if in.checked.noRoom == nil {
+		return freed >= brought
 	}
 	return brought == 0 || freed >= 2*brought && b.engine.ReserveRefusal(brought) == nil
 }
@@ -96,9 +111,22 @@ func (m *keyMessage) valueBytes() (bytes int) {
 	return bytes
 }
 
+// newCounterBytes is the same for the counters that the key does not have yet.
+func (k *key) newCounterBytes(theirs *keyMessage) (bytes int) {
+	if theirs.head.Text.Counts() && !k.shallowEntry().Exists() {
+		bytes += 1 + len(k.name)
+	}
+	for i := range theirs.members {
+		if m := &theirs.members[i]; m.place.Counts() && !k.shown(m.name).Exists {
+			bytes += 1 + len(m.name)
+		}
+	}
+	return bytes
+}
+
 // replacedBytes is about how much of the key a change removes or overwrites, as valueBytes counts it.
 func (k *key) replacedBytes(theirs *keyMessage) (bytes int) {
-	seen := k.partition.seen
+	seen := k.seen()
 	replaces := func(p *ledger.Place) bool { return len(p.Writes) > 0 && !p.Within(seen) }
 	if replaces(&theirs.head.Text) || !seen.HasAll(theirs.head.Clears) {
 		return k.shownBytes()

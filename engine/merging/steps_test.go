@@ -1,0 +1,191 @@
+package merging
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"hyperkv/shard/ledger"
+)
+
+// hotWorld has sites with one partition, of which a step takes about eight values of hotValue.
+func hotWorld(t *testing.T, sites int) *world {
+	w := newWorld(t, 1, sites, "{hot}")
+	w.atomicBytes = 64 << 10
+	for _, s := range w.sites {
+		s.each(func(b *Book) { b.atomicBytes = w.atomicBytes })
+	}
+	return w
+}
+
+var hotValue = strings.Repeat("v", 1000)
+
+func hotKey(i int) string { return "{hot}" + strconv.Itoa(i) }
+
+func (s *site) fillHot(keys int) {
+	for i := range keys {
+		s.ask("SET", hotKey(i), hotValue)
+	}
+}
+
+// step carries at most one frame with changes, and returns its length.
+func (w *world) step(from, to *site) (frameBytes int) {
+	from.tick()
+	w.carry(from, to, stepReport|stepHear|stepGather)
+	for _, l := range w.connect(from, to) {
+		if len(l.changes) > 0 {
+			frameBytes = len(l.changes[0])
+		}
+	}
+	w.carry(from, to, stepTake)
+	return frameBytes
+}
+
+// stepUntil returns the longest frame.
+func (w *world) stepUntil(from, to *site, keys int) (longest int) {
+	for range 10_000 {
+		if n, _ := strconv.Atoi(to.ask("DBSIZE")); n >= keys {
+			return longest
+		}
+		longest = max(longest, w.step(from, to))
+	}
+	w.fail("site %d has %s keys, want %d", to.number, to.ask("DBSIZE"), keys)
+	return 0
+}
+
+func (s *site) leads() (n int) {
+	s.each(func(b *Book) {
+		for _, p := range b.mine {
+			n += len(p.ahead)
+		}
+	})
+	return n
+}
+
+// endHot is end for all keys.
+func (w *world) endHot() {
+	w.keys = strings.Fields(strings.Trim(w.sites[0].ask("KEYS", "*"), "[]"))
+	w.end()
+	for _, s := range w.sites {
+		if got := s.ask("DBSIZE"); got != w.sites[0].ask("DBSIZE") || s.leads() > 0 {
+			w.fail("site %d has %s keys and %d leads", s.number, got, s.leads())
+		}
+	}
+	w.close()
+}
+
+// eachLoad tells a story of a site that lacks many keys: as a backlog, and as a whole partition.
+func eachLoad(t *testing.T, keys int, tell func(w *world, old, late *site)) {
+	for _, whole := range []bool{false, true} {
+		t.Run(fmt.Sprint("whole=", whole), func(t *testing.T) {
+			w := hotWorld(t, 1)
+			if w.sites[0].fillHot(keys); whole {
+				w.settle(w.sites[0])
+			}
+			late := w.addSite()
+			tell(w, w.sites[0], late)
+			w.endHot()
+		})
+	}
+}
+
+func TestLargeLoadTravelsInSteps(t *testing.T) {
+	eachLoad(t, 1000, func(w *world, old, late *site) {
+		if longest := w.stepUntil(old, late, 1000); longest > w.atomicBytes/4 {
+			w.fail("a frame has %d bytes", longest)
+		}
+	})
+}
+
+func TestTransactionBesideOneLargeKeyArrivesWhole(t *testing.T) {
+	w := hotWorld(t, 2)
+	one, two := w.sites[0], w.sites[1]
+	w.exchange(one, two)
+	for range 1000 { // a long roll of few keys
+		one.ask("MSET", hotKey(0), hotValue, hotKey(1), hotValue)
+	}
+	one.ask("SET", "{hot}large", strings.Repeat(hotValue, 1000))
+	one.fillHot(50)
+	if w.step(one, two); two.ask("DBSIZE") != "51" {
+		w.fail("one frame has brought %s keys", two.ask("DBSIZE"))
+	}
+	w.endHot()
+}
+
+// What a client has seen and deleted between two steps stays deleted, also if the pass begins again.
+func TestRemovalBetweenStepsHolds(t *testing.T) {
+	eachLoad(t, 200, func(w *world, old, late *site) {
+		w.stepUntil(old, late, 100)
+		arrived := strings.Fields(strings.Trim(late.ask("KEYS", "*"), "[]"))
+		late.ask(append([]string{"DEL"}, arrived...)...)
+		late.restart(0)
+		w.exchange(old, late)
+		if got, want := old.ask("DBSIZE"), strconv.Itoa(200-len(arrived)); got != want || len(arrived) == 200 {
+			w.fail("%s keys are left, want %s", got, want)
+		}
+	})
+}
+
+func TestPassEndsWhileWritesGoOn(t *testing.T) {
+	eachLoad(t, 500, func(w *world, old, late *site) {
+		for i := 0; late.leads() > 0 || late.ask("DBSIZE") == "0"; i++ {
+			old.ask("INCR", "{hot}count")
+			late.ask("INCR", "{hot}count")
+			old.ask("SET", hotKey(i*7%500), "new")
+			w.step(old, late)
+			if w.step(late, old); i > 200 {
+				w.fail("site 2 has %d leads after %d steps", late.leads(), i)
+			}
+		}
+	})
+}
+
+// The sender is lost in the middle of a pass. The others go on with what has arrived.
+func TestSitesAgreeOnHalfOfAPass(t *testing.T) {
+	eachLoad(t, 200, func(w *world, old, late *site) {
+		third := w.addSite()
+		w.stepUntil(old, late, 100)
+		for i := range 2 {
+			w.exchange(late, third)
+			if a, b := late.ask("DBSIZE"), third.ask("DBSIZE"); a != b || late.leads() == 0 {
+				w.fail("the sites have %s and %s keys, and %d leads", a, b, late.leads())
+			}
+			late.ask("DEL", late.ask("RANDOMKEY"))
+			third.ask("SET", hotKey(1000+i), "1")
+		}
+	})
+}
+
+func TestEmptiedSenderGetsHalfOfItsPassBack(t *testing.T) {
+	eachLoad(t, 200, func(w *world, old, late *site) {
+		w.stepUntil(old, late, 100)
+		want := late.ask("DBSIZE")
+		old.restoreTo(0)
+		w.carry(old, late, allSteps)
+		old.advance(true)
+		if w.settle(old, late); old.ask("DBSIZE") != want {
+			w.fail("%s keys are back, want %s", old.ask("DBSIZE"), want)
+		}
+	})
+}
+
+func TestManyKeysOfTheReceiverAreRemovedInSteps(t *testing.T) {
+	const keys = 8000
+	w := hotWorld(t, 2)
+	one, two := w.sites[0], w.sites[1]
+	for i := range keys {
+		one.ask("SET", hotKey(i)+hotValue[:200], "1")
+	}
+	w.settle(one, two)
+	w.leaveBehind(two, func() { one.ask("FLUSHALL") })
+	for left, steps := keys, 0; left > 0; steps++ {
+		w.step(one, two)
+		now, _ := strconv.Atoi(two.ask("DBSIZE"))
+		if left-now > keys/4 || steps > ledger.RangeCount {
+			w.fail("step %d has removed %d keys", steps, left-now)
+		}
+		left = now
+	}
+	w.endHot()
+}

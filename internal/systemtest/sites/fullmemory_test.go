@@ -1,0 +1,47 @@
+package sites
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"hyperkv/internal/testkit"
+)
+
+func awaitNoRoom(all ...*site) {
+	for _, s := range all {
+		s.await("has reached max_memory", "CRDT.STATUS")
+	}
+}
+
+func TestSitesThatHaveFilledApartKeepTheirLimits(t *testing.T) {
+	const limit = 8 << 20
+	for name, write := range map[string]func(key string) []string{
+		"strings":  func(key string) []string { return []string{"SET", key, strings.Repeat("v", 2000)} },
+		"one tag":  func(key string) []string { return []string{"SET", "{tag}" + key, strings.Repeat("v", 2000)} },
+		"counters": func(key string) []string { return []string{"INCR", key + strings.Repeat("k", 1000)} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := startSites(t, 2, "--max-memory", fmt.Sprint(limit), "--eviction-policy", "noeviction")
+			all[0].do("CRDT.PAUSE 2")
+			var written [2]int
+			for i, s := range all {
+				for !strings.Contains(testkit.Ask(t, s, write(fmt.Sprint(i, ":", written[i]))...), "OOM") {
+					written[i]++
+				}
+			}
+			all[0].do("CRDT.RESUME 2")
+			awaitNoRoom(all...)
+			for _, s := range all {
+				if used := s.fact("memory", "used_memory_dataset"); used > limit*9/8 {
+					t.Errorf("a site uses %.0f bytes", used)
+				}
+			}
+			for _, s := range all {
+				s.do("CONFIG SET maxmemory 32mb")
+			}
+			agree(all...)
+			all[0].await(fmt.Sprint("(integer) ", written[0]+written[1]), "DBSIZE")
+		})
+	}
+}
