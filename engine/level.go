@@ -68,6 +68,11 @@ func (e *Engine) CheckLevel(level int) error {
 	return err
 }
 
+// HasLevel reports whether the server is known to be at a feature level, as a single server is.
+func (e *Engine) HasLevel(level int) bool {
+	return e.cluster == nil || int(e.cluster.levels.reached.Load()) >= level
+}
+
 // LevelOf is the feature level that a command needs with these arguments, whose number is right. It is 0 if the command needs
 // no more than the cluster is known to have, and on a single server.
 func (e *Engine) LevelOf(c *Command, args [][]byte) int {

@@ -33,7 +33,6 @@ func (s *Site) Status() engine.SiteStatus {
 		fact("transfers_total", "Partitions that were taken whole.", sum.Transfers),
 		fact("divergences_total", "Partitions that differed from those of a site which had seen the same changes.", sum.Divergences),
 		fact("refusals_total", "Changes of other sites that could not be made here.", sum.Failures),
-		fact("ledger_keys_retained", "Live strings, members and TTLs whose writers and times the ledger had at the last collection.", sum.Retained),
 	}}
 	for _, p := range s.peers.current() {
 		status.Peers = append(status.Peers, s.peerStatus(p.Site, desks, partitions))

@@ -239,6 +239,10 @@ func (in *Inlet) compare() {
 // it only makes its data show what its own ledger says. But a key that it lacks is sent to it again, because nobody knows whether
 // the key is lost there or has stayed here, and to keep it does less harm.
 func (k *key) heal(in *keyMessage, x *meeting) (isDone bool) {
+	if !k.entry().Exists() { // a defect may have left these
+		k.unpack(nil)
+		k.dropPack()
+	}
 	if x.keepsOwn {
 		return typeOf(k.entry()) == object.JSON || in.root() != nil
 	}

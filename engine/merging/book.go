@@ -52,6 +52,7 @@ type Book struct {
 
 	notes     notes
 	key       key
+	packing   packScratch
 	positions ledger.Positions
 	levels    levels
 	outlets   []*Outlet

@@ -45,6 +45,7 @@ func (k *key) applyDirectly(in *keyMessage, x *meeting) bool {
 	text := change{was: k.shownText(e), is: ledger.Value{Exists: true, Bytes: write.Value}}
 	h.Text.Writes = append(h.Text.Writes[:0], ledger.Write{Dot: write.Dot, State: ledger.Shown})
 	h.Deadline.Writes = append(h.Deadline.Writes[:0], ledger.Write{Dot: write.Dot, Deadline: deadline})
+	k.unpackHead()
 	k.put(tableOf(k.database, headsTable), h.Store(k.buffer[:0]))
 	k.sweeps.written++
 	k.announce(nil, write.Dot, nil, false)

@@ -121,21 +121,23 @@ func TestQuietLedgerStillEmpties(t *testing.T) {
 		}
 	}
 	w.tells("1 SET {k}once a")
+	w.pass(2 * packAfterMillis * ms)
 	for range sweepStepsMax / 2 {
 		step()
 	}
-	expect("while a sweep is postponed", sweepStepsMax/2, sweepStepsMax)
+	expect("while a sweep is postponed", 2, 2)
 	for range sweepStepsMax / 2 {
 		step()
 	}
-	expect("after the longest wait", 1, 8)
+	expect("after the longest wait", 1, 1)
 	for i := range 2000 {
 		first.ask("SET", "{k}new"+strconv.Itoa(i), strings.Repeat("w", 400))
 	}
+	w.pass(2 * packAfterMillis * ms)
 	for range 8 {
 		step()
 	}
-	expect("after many writes", 1, 8)
+	expect("after many writes", 1, 1)
 	w.settle(w.sites...)
 	expect("at rest", 0, 0)
 	w.finish()

@@ -16,7 +16,7 @@
 //
 // Start with Book in book.go, then key.go, which reads data and ledger. Package ledger has the rules. notes.go and
 // record.go say what a command leaves in the ledger, and sweep.go and shard/ledger/horizon.go when tombstones are
-// garbage-collected. A live value keeps its dot.
+// garbage-collected. A live value keeps its dot, which is packed once it is stable (pack.go).
 //
 // # The ledger is keys too
 //

@@ -12,7 +12,7 @@ import (
 	"hyperkv/shard/object"
 )
 
-// The ledger has three tables for each database, with entries under the names of its keys:
+// The ledger has three tables for each database with entries under the names of its keys, and the packsTable:
 //
 //	heads       a string: the ledger.Head
 //	members     a hash: the ledger.Place of each member
@@ -22,8 +22,9 @@ const (
 	headsTable = iota
 	membersTable
 	positionsTable
+	packsTable // see pack.go
 	// partitionsTable is the database that has the vectors of partitions.
-	partitionsTable = shard.LedgerFirst + shard.LedgerTables - 1
+	partitionsTable = shard.LedgerFirst + packsTable
 )
 
 func tableOf(database, table int) int { return shard.LedgerFirst + database*shard.LedgerTables + table }
@@ -42,16 +43,20 @@ type key struct {
 
 	head       ledger.Head
 	headLoaded bool
-	own        ledger.Dot   // see dot
-	place      ledger.Place // of whoever needs one
-	buffer     []byte       // likewise
-	kept       []byte       // see keep
-	keptInAll  int          // bytes that were allocated for kept. The other slices may still point into all of them
-	changes    []change     // of a merge
-	command    [][]byte
-	differing  []datatype.Change // see differences
-	merger     datatype.Merger   // the key for its type
-	ran        uint64            // commands
+	// packedHead is the head as it lies in its pack, nil if it does not.
+	packedHead []byte
+	// recorded is what a command has done to the key, nil unless that is being recorded.
+	recorded  *note
+	own       ledger.Dot   // see dot
+	place     ledger.Place // of whoever needs one
+	buffer    []byte       // likewise
+	kept      []byte       // see keep
+	keptInAll int          // bytes that were allocated for kept. The other slices may still point into all of them
+	changes   []change     // of a merge
+	command   [][]byte
+	differing []datatype.Change // see differences
+	merger    datatype.Merger   // the key for its type
+	ran       uint64            // commands
 	// benched stands in for the data while that is on disk: see sumPreview.
 	benched  *shard.Collection
 	document openDocument
@@ -67,7 +72,7 @@ func (b *Book) open(database int, name []byte, p *partition) *key {
 func (b *Book) openHashed(database int, name []byte, hash uint64, p *partition) *key {
 	k := &b.key
 	k.database, k.name, k.partition, k.args[1] = database, name, p, name
-	k.headLoaded, k.own, k.kept = false, ledger.Settled, k.kept[:0]
+	k.headLoaded, k.packedHead, k.recorded, k.own, k.kept = false, nil, nil, ledger.Settled, k.kept[:0]
 	if cap(k.kept)+cap(k.buffer) > 4*keptBytes || cap(k.changes) > batchMembers {
 		k.kept, k.buffer, k.changes, k.differing, k.command = nil, nil, nil, nil, nil
 	}
@@ -156,11 +161,17 @@ func (k *key) loadHead() *ledger.Head {
 		return h
 	}
 	k.headLoaded = true
-	e := k.reader.DBAt(tableOf(k.database, headsTable)).Held(k.name)
-	if h.Reset(); !e.Exists() {
+	var stored []byte
+	if e := k.ledgerEntry(headsTable); e.Exists() {
+		stored = k.keep(k.shownText(e).Bytes)
+	} else if k.hadString() {
+		k.packedHead = k.packed(nil)
+		stored = k.packedHead
+	}
+	if h.Reset(); stored == nil {
 		return h
 	}
-	invariant.Assert(h.Load(k.keep(k.shownText(e).Bytes)) == nil, "a head in the ledger is malformed")
+	invariant.Assert(h.Load(stored) == nil, "a head in the ledger is malformed")
 	horizon := &k.partition.horizon // a site that has swept makes its changes without what follows
 	if d := &h.Deadline; d.Within(horizon.Settled) || !ledger.Any(d.Writes, ledger.Holds) && d.Within(horizon.Stable) {
 		d.Reset()
@@ -171,10 +182,27 @@ func (k *key) loadHead() *ledger.Head {
 	return h
 }
 
+// hadString reports whether the key had a string when the ledger was last in step with it.
+func (k *key) hadString() bool {
+	if k.recorded != nil {
+		return k.recorded.was == object.String
+	}
+	return typeOf(k.shallowEntry()) == object.String
+}
+
+// unpackHead precedes a change of the head, which is loaded.
+func (k *key) unpackHead() {
+	if k.packedHead != nil {
+		k.unpack(nil)
+		k.packedHead = nil
+	}
+}
+
 // storeHead stores the head, abridged.
 func (k *key) storeHead() {
 	h := &k.head
 	if h.Within(k.partition.horizon.Settled) {
+		k.unpackHead()
 		k.drop(headsTable)
 		return
 	}
@@ -182,8 +210,11 @@ func (k *key) storeHead() {
 		h.Text.Reset()
 	}
 	h.Text.Abridge()
-	k.sweeps.written++
-	k.put(tableOf(k.database, headsTable), h.Store(k.buffer[:0]))
+	if k.buffer = h.Store(k.buffer[:0]); !bytes.Equal(k.buffer, k.packedHead) {
+		k.unpackHead()
+		k.sweeps.written++
+		k.put(tableOf(k.database, headsTable), k.buffer)
+	}
 }
 
 func (k *key) members() (h object.HashView, ok bool) {
@@ -193,16 +224,39 @@ func (k *key) members() (h object.HashView, ok bool) {
 	return h, false
 }
 
-// loadMember reads a place as it was stored.
-func (k *key) loadMember(name []byte, p *ledger.Place) {
+// loadMember reads a place as it was stored, and returns that form if it lies in the pack. Such a place is stored by replaceMember.
+func (k *key) loadMember(name []byte, p *ledger.Place) (packed []byte) {
+	if !k.loadNote(name, p) && kindOf(name).Type().Level < documentLevel {
+		if packed = k.packed(name); packed != nil {
+			invariant.Assert(p.Load(packed) == nil, "a packed member is malformed")
+		}
+	}
+	return packed
+}
+
+// loadNote is loadMember for a member that the data has not had, and so is not packed.
+func (k *key) loadNote(name []byte, p *ledger.Place) (found bool) {
 	p.Reset()
 	h, ok := k.members()
 	if !ok {
-		return
+		return false
 	}
-	if stored, _, found := h.Get(name); found {
+	stored, _, found := h.Get(name)
+	if found {
 		invariant.Assert(p.Load(k.keepElement(stored)) == nil, "a member in the ledger is malformed")
 	}
+	return found
+}
+
+// replaceMember is storeMember for a place that may have been packed.
+func (k *key) replaceMember(name []byte, p *ledger.Place, packed []byte) {
+	if packed != nil {
+		if p.Abridge(); !p.IsZero() && bytes.Equal(p.Store(k.buffer[:0]), packed) {
+			return
+		}
+		k.unpack(name)
+	}
+	k.storeMember(name, p)
 }
 
 // storeMember stores a place, abridged.

@@ -10,7 +10,6 @@ import (
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
-	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -144,7 +143,7 @@ func (b *Book) storeLevels() {
 		stored[0] = b.levels.withheldAbove(p.number)
 		switch e := b.reader.DBAt(partitionsTable).Held(k.name); {
 		case stored[0] == 0 && i > 0 && p.number%levelsEvery != 0:
-			k.drop(partitionsTable - shard.LedgerFirst)
+			k.drop(packsTable)
 		case !bytes.Equal(k.shownText(e).Bytes, stored):
 			k.put(partitionsTable, append(k.buffer[:0], stored...))
 		}

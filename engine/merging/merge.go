@@ -32,6 +32,7 @@ type change struct {
 	was, is ledger.Value
 	// touched says that the place is to be stored.
 	touched bool
+	packed  []byte // see key.loadMember
 	// shownDot is the write that the data shows, of a document's node.
 	shownDot ledger.Dot
 }
@@ -110,6 +111,9 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		k.extend(complete, func(c *change) { k.mergeMember(c, &none, &x) })
 	}
 	wiped := cleared && !complete
+	if wiped {
+		k.dropPack()
+	}
 	if complete || wiped {
 		k.keepLateGroups(&text)
 	}
@@ -118,8 +122,10 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		deadline = ledger.Longest(k.head.Deadline.Writes).Deadline
 	}
 	for i := range k.changes {
-		if c := &k.changes[i]; c.touched {
+		if c := &k.changes[i]; c.touched && wiped {
 			k.storeMember(c.name, &c.place)
+		} else if c.touched {
+			k.replaceMember(c.name, &c.place, c.packed)
 		}
 	}
 	if k.liftDeadlines(is, &x) {
@@ -232,8 +238,11 @@ func (k *key) change(name []byte) *change {
 	k.changes = grow(k.changes)
 	c := &k.changes[len(k.changes)-1]
 	c.name, c.was, c.touched = name, k.shown(name), false
-	c.is = c.was
-	k.loadMember(name, &c.place)
+	if c.is, c.packed = c.was, nil; c.was.Exists {
+		c.packed = k.loadMember(name, &c.place)
+	} else {
+		k.loadNote(name, &c.place)
+	}
 	if c.place.Fill(c.was, k.partition.horizon.Settled, kindOf(name).Rule); isRoot(name) {
 		c.shownDot = winnerOf(&c.place)
 	}

@@ -31,6 +31,7 @@ func (b *Book) Close() {
 
 // record writes down what a command of this site has done to the key.
 func (k *key) record(n *note) {
+	k.recorded = n
 	var e keyspace.Entry       // which is gone, whatever the command has made of the key after that
 	if n.deed == shard.Times { // the command has not read the value, and it is too late to fail
 		e = k.shallowEntry()
@@ -142,6 +143,7 @@ func (k *key) add(p *ledger.Place, was, is ledger.Value, rule ledger.Rule) {
 func (k *key) clear(expiredAt int64) {
 	k.loadHead().Clears.Add(k.dot())
 	k.drop(positionsTable)
+	k.dropPack()
 	var counted [][]byte
 	if h, ok := k.members(); ok {
 		var stored []byte
@@ -180,6 +182,7 @@ func (k *key) rewrite() {
 	if e.IsString() {
 		k.set(&h.Text, ledger.Write{Dot: k.dot(), State: ledger.Shown})
 	} else {
+		k.dropPack()
 		if _, placed := k.positionList(); datatype.Of(e.Type()).Members.Positioned && placed == 0 {
 			k.adoptList()
 		} else if e.Type() == object.JSON {
@@ -246,7 +249,12 @@ func (k *key) followElement(m memberNote) []byte {
 
 func (k *key) recordMember(m memberNote, counts bool) {
 	p, kind := &k.place, kindOf(m.name)
-	k.loadMember(m.name, p)
+	var packed []byte
+	if m.fate == object.Comes {
+		k.loadNote(m.name, p)
+	} else {
+		packed = k.loadMember(m.name, p)
+	}
 	switch {
 	case m.fate == object.Goes:
 		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: k.expiryOf(m)})
@@ -258,7 +266,7 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	default:
 		k.set(p, ledger.Write{Dot: k.dot(), Value: k.shown(m.name).Bytes})
 	}
-	k.storeMember(m.name, p)
+	k.replaceMember(m.name, p, packed)
 	var sent []byte
 	// The elements of a list may not be in their places yet, and what is sent of a document or a deadline depends on the peer.
 	if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) && !kind.Large && !ledger.Any(p.Writes, ledger.Retimed) {

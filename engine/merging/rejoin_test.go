@@ -259,7 +259,7 @@ func TestKeptDotsDecideByTimeAndLeaveNoTombstones(t *testing.T) {
 	w.settleWithout(w.sites[2], "3 SET k stale; 1 SET k fresh; 1 SADD l a; 3 SREM l a b; 1 DEL gone; 2 INCR {k}n; 2 DEL {k}n; 2 SADD {k}s a; 2 SPOP {k}s")
 	var status Status
 	w.sites[0].each(func(b *Book) { status.Add(b.Status()) })
-	if status.Keys != 0 || status.Unsettled != 0 || status.Retained != 3 {
+	if status.Keys != 0 || status.Unsettled != 0 || w.sites[0].packedNotes() != 3 {
 		t.Errorf("site 1 has %+v", status)
 	}
 	w.sites[0].restart(0)

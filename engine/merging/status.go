@@ -21,15 +21,12 @@ type Status struct {
 	UnsettledBytes int64
 	// Unsettled is how many partitions have changes that are not stable, and Awaited how many are to be taken whole.
 	Unsettled, Awaited int
-	// Retained is how many notes of live values the last sweep has kept.
-	Retained int
 }
 
 // Add adds that of another.
 func (s *Status) Add(other Status) {
 	s.Counts.add(other.Counts)
 	s.UnsettledBytes += other.UnsettledBytes
-	s.Retained += other.Retained
 	s.Keys, s.Bytes, s.Unsettled, s.Awaited = s.Keys+other.Keys, s.Bytes+other.Bytes, s.Unsettled+other.Unsettled, s.Awaited+other.Awaited
 }
 
@@ -45,7 +42,7 @@ func (b *Book) Status() Status {
 		s.Bytes += db.Bytes()
 	}
 	entries, bytes := b.noteTables()
-	s.Keys, s.Retained = min(b.sweeps.last.waiting+b.sweeps.written, entries), b.sweeps.last.kept
+	s.Keys = min(b.sweeps.last.waiting+b.sweeps.last.recent+b.sweeps.written, entries)
 	s.UnsettledBytes = max(bytes-b.sweeps.keptBytesFor(b.reader.DataBytes()-s.Bytes), 0)
 	for _, p := range b.mine {
 		if !b.isStable(p) {
@@ -101,7 +98,7 @@ func (b *Book) Describe(database int, name []byte) []string {
 	for _, d := range k.head.Clears {
 		lines = append(lines, fmt.Sprintf("members cleared by %v", d))
 	}
-	names := sortNames(k.notedNames(nil))
+	names := sortNames(k.shownNames(k.notedNames(nil)))
 	for _, member := range names[:min(len(names), describedMembersMax)] {
 		c := k.change(member)
 		name := member[1:]

@@ -171,7 +171,7 @@ func TestEmptiedSenderGetsHalfOfItsPassBack(t *testing.T) {
 }
 
 func TestManyKeysOfTheReceiverAreRemovedInSteps(t *testing.T) {
-	const keys = 8000
+	const keys = 16_000
 	w := hotWorld(t, 2)
 	one, two := w.sites[0], w.sites[1]
 	for i := range keys {

@@ -8,7 +8,7 @@ import (
 )
 
 // Live values keep their dots, so that the changes of a site of any age merge like those of a connected one. A sweep walks the ledger,
-// and collects the rest of each stable note: tombstones, cleared runs, and the losers of conflicts. A site that lacks a collected
+// and collects the rest of each stable note: tombstones, cleared runs, and the losers of conflicts. It packs what is left (pack.go). A site that lacks a collected
 // tombstone lacks the floor too, so it takes the partition whole, and there removes each value that the sender has seen and lacks.
 
 // sweeps is the state of a Book's sweeps.
@@ -17,6 +17,7 @@ type sweeps struct {
 	// wanted says that a horizon has risen since the last began, so many steps ago.
 	wanted bool
 	steps  int
+	packs  bool // the one under way
 	// last is what the last sweep has found, and current what the one under way has so far.
 	last, current sweepCount
 	// written counts the notes that were stored since the last sweep began, and writtenBefore those before the one under way.
@@ -27,8 +28,9 @@ type sweeps struct {
 	untrimmed []named
 }
 
-// A sweepCount counts the notes that stay: because they are stable and live, or because they are not stable yet.
-type sweepCount struct{ kept, waiting int }
+// A sweepCount counts the notes that stay: because they are stable and live, or because they are not stable yet. recent are the kept
+// ones that a later sweep is going to pack.
+type sweepCount struct{ kept, waiting, recent int }
 
 const (
 	// While writes go on, a sweep waits until the entries that it could remove have 1/sweepParts of the size of the data, or for
@@ -36,17 +38,24 @@ const (
 	sweepParts, sweepStepsMax = 32, 60
 	// Each sweep meets all kept notes again. So it waits one step for each keptPerStep of them, or one write for each keptPerWrite.
 	keptPerStep, keptPerWrite = 20_000, 8
+	// While its partition is written, a note is packed only after packAfterMillis, or most writes would have to unpack one.
+	packAfterMillis = 60_000
 )
 
 // considerSweep is called at each step of Advance. quiet says that all changes are stable.
 func (b *Book) considerSweep(quiet bool) {
 	s := &b.sweeps
-	if s.steps++; s.walk != nil || !s.wanted || s.steps < s.last.kept/keptPerStep && s.written < s.last.kept/keptPerWrite {
+	again := s.last.kept
+	if quiet {
+		again -= s.last.recent
+	}
+	if s.steps++; s.walk != nil || !s.wanted || s.steps < again/keptPerStep && s.written < again/keptPerWrite {
 		return
 	}
 	// A sweep meets all that is not stable too, so with one at each step it would meet each such note three times.
 	if status := b.Status(); quiet || s.steps >= sweepStepsMax || s.steps >= 3 && status.UnsettledBytes*sweepParts > b.reader.DataBytes()-status.Bytes {
 		s.walk, s.wanted, s.steps, s.writtenBefore = new(ledgerWalk), false, 0, s.written
+		s.packs = b.mayPack()
 	}
 }
 
@@ -97,12 +106,31 @@ func (b *Book) sweepNote(p *partition, n *noted) {
 		needsKey = n.place.Trim(kindOf(n.member).Rule, isAway)
 		n.forgotten = n.place.IsZero()
 	}
+	if !n.forgotten && s.packs && n.isPackable() {
+		switch {
+		case needsKey: // the next sweep finds it trimmed
+			s.wanted = true
+		case b.isRecent(p, n):
+			s.wanted, s.current.recent = true, s.current.recent+1
+		default:
+			n.forgotten = b.pack(p, n)
+		}
+	}
 	if n.kept = !n.forgotten; !n.kept {
 		return
 	}
 	if s.current.kept++; needsKey {
 		s.untrimmed = append(s.untrimmed, named{database: n.database, key: bytes.Clone(n.key), member: bytes.Clone(n.member)})
 	}
+}
+
+func (b *Book) isRecent(p *partition, n *noted) bool {
+	for d := range n.dots {
+		if d.Millis() > b.engine.NowMillis()-packAfterMillis {
+			return !p.horizon.Stable.Covers(p.seen)
+		}
+	}
+	return false
 }
 
 // isAway reports whether a site may lack stable changes of a partition, as one does that was left behind or removed. A relayed site

@@ -163,6 +163,9 @@ func (in *Inlet) mergeOrReplace(k *key, theirs *keyMessage, x meeting) {
 			return
 		}
 		k.log.Warn("a key whose value cannot be read is replaced by that of another site", "database", k.database, "key", shortName(k.name), "site", in.site)
+		k.loadHead()
+		k.unpackHead()
+		k.dropPack()
 		k.merger.Run(wordDel)
 		for _, table := range []int{headsTable, membersTable, positionsTable} {
 			k.drop(table)

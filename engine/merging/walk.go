@@ -98,7 +98,7 @@ func (n *noted) within(v ledger.Vector) bool {
 	return n.place.Within(v)
 }
 
-// step visits some, and says whether there are more. visit must not read or change any key.
+// step visits some, and says whether there are more. visit must not read or change any key, but for those of packs.
 func (w *ledgerWalk) step(b *Book, visit func(*partition, *noted)) (more bool) {
 	if len(w.keys) == 0 && (w.over || w.database == 0) && !w.nextTable(b) {
 		return false

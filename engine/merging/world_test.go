@@ -552,6 +552,7 @@ func (w *world) end() map[string]string {
 		for _, key := range w.keys {
 			s.checkIndex(key)
 		}
+		s.checkPacks()
 	}
 	if counts.Divergences+counts.Failures > 0 || w.t.Failed() {
 		w.fail("%+v", counts)

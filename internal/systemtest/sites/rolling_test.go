@@ -43,6 +43,9 @@ func TestSitesUpgradeOneAtATime(t *testing.T) {
 	}
 	restart := func(s *site, program string) {
 		serve()
+		if program == released {
+			s.do("CONFIG SET shutdown-on-sigterm save")
+		}
 		s.server.Stop()
 		s.program = program
 		s.start()
