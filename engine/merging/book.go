@@ -52,6 +52,7 @@ type Book struct {
 	key       key
 	positions ledger.Positions
 	levels    levels
+	ackLog    ackLog
 	outlets   []*Outlet
 	inlets    []*Inlet
 	copied    [math.MaxUint8 + 1]*PartitionSet // by site: see noteCopy

@@ -47,6 +47,7 @@
 // type declares its members and those commands in datatype.Members. Only XADD has a special case for merges: it can
 // insert an entry before the last. A SET that conflicts with nothing needs no join (direct.go).
 //
+// A consumer group is sent with its acknowledgements, and delivers the other entries wherever they arrive (acks.go, late.go).
 // A JSON document merges by path (document.go). Each type is kept from the sites that cannot read it (levels.go).
 //
 // What the data cannot show becomes a change of the merging site, so the ledger hides nothing (merge.go). When sites

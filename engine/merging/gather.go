@@ -113,6 +113,8 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 			reissued = !p.Within(k.to.seen)
 		} else if name[0] == datatype.TagNode && k.to.needsContent(name, p, reissued) {
 			k.attachContent(name, p)
+		} else if name[0] == datatype.TagGroup && k.to.level >= dotsLevel {
+			k.attachAcks(name, p, seen)
 		}
 		if len(dst) > frameBytesMax && cap(dst)-len(dst) < len(dst)/16 { // append would leave four times a long frame as garbage
 			dst = longcopy.Grow(dst, min(len(dst), bufferBytesMax))

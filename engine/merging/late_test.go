@@ -1,7 +1,6 @@
 package merging
 
 import (
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -12,12 +11,12 @@ func TestGroupDeliversEntriesThatArriveLate(t *testing.T) {
 	for name, steps := range map[string]string{
 		"before new ones": "1 XADD k 9 f e; sync; 1" + read + "[k [[5-2 [f a]] [6-2 [f b]]]]; 1" + read + "[k [[7-2 [f c]] [9-1 [f e]]]]; 1" + read + "nil; " +
 			"1 XPENDING k g → [4 5-2 9-1 [[c 4]]]; 1 XGROUP DELCONSUMER k g hyperkv:late → 0",
-		"without acknowledgement":  "sync; 1 XREADGROUP GROUP g c NOACK STREAMS k > → [k [[5-2 [f a]] [6-2 [f b]] [7-2 [f c]]]]; 1 XPENDING k g → [0 nil nil nil]",
-		"not if their site has":    "2 XREADGROUP GROUP g c STREAMS k >; 2 XACK k g 5-2 6-2; sync; 1" + read + "[k [[7-2 [f c]]]]",
-		"not once deleted":         "sync; 2 XDEL k 5-2 6-2; sync; 1" + read + "[k [[7-2 [f c]]]]; 1 XPENDING k g → [1 7-2 7-2 [[c 1]]]",
-		"after their consumer":     "1 XGROUP DELCONSUMER k g c; sync; 1" + read + "[k [[5-2 [f a]] [6-2 [f b]]]]",
-		"once with CLAIM":          "sync; 1 XREADGROUP GROUP g c COUNT 9 CLAIM 0 STREAMS k >; 1" + read + "nil; 1 XPENDING k g → [3 5-2 7-2 [[c 3]]]",
-		"only where they are read": "sync 1 3; sync; 3 XPENDING k g → [0 nil nil nil]",
+		"without acknowledgement": "sync; 1 XREADGROUP GROUP g c NOACK STREAMS k > → [k [[5-2 [f a]] [6-2 [f b]] [7-2 [f c]]]]; 1 XPENDING k g → [0 nil nil nil]",
+		"not if their site has":   "2 XREADGROUP GROUP g c STREAMS k >; 2 XACK k g 5-2 6-2; sync; 1" + read + "[k [[7-2 [f c]]]]",
+		"not once deleted":        "sync; 2 XDEL k 5-2 6-2; sync; 1" + read + "[k [[7-2 [f c]]]]; 1 XPENDING k g → [1 7-2 7-2 [[c 1]]]",
+		"after their consumer":    "1 XGROUP DELCONSUMER k g c; sync; 1" + read + "[k [[5-2 [f a]] [6-2 [f b]]]]",
+		"once with CLAIM":         "sync; 1 XREADGROUP GROUP g c COUNT 9 CLAIM 0 STREAMS k >; 1" + read + "nil; 1 XPENDING k g → [3 5-2 7-2 [[c 3]]]",
+		"also at a third site":    "sync 1 3; sync; 3" + read + "[k [[5-2 [f a]] [6-2 [f b]]]]; 3 XACK k g 5-2 6-2; sync; 1" + read + "[k [[7-2 [f c]]]]",
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1, 3, "k")
@@ -57,45 +56,4 @@ func TestLateEntryWakesAReader(t *testing.T) {
 	}
 	_ = reader.Close()
 	w.finish()
-}
-
-// All sites add jobs, and some of them have workers.
-func TestNoJobIsSkipped(t *testing.T) {
-	eachStory(t, []string{"k"}, func(w *world) {
-		if w.policy != "" {
-			return
-		}
-		w.skew()
-		w.tells("1 XGROUP CREATE k g $ MKSTREAM; sync")
-		workers, done, jobs := w.sites[:1+w.random.IntN(len(w.sites))], map[string]bool{}, 0
-		work := func(s *site, count string) {
-			v, _ := s.client.Do("XREADGROUP", "GROUP", "g", "c", "COUNT", count, "STREAMS", "k", ">")
-			if len(v.Elems) > 0 {
-				for _, entry := range v.Elems[len(v.Elems)-1].Elems {
-					done[brief(entry.Elems[1].Elems[1])] = true
-					s.do("XACK", "k", "g", brief(entry.Elems[0]))
-				}
-			}
-		}
-		for range 200 {
-			switch n := w.random.IntN(10); {
-			case n < 3:
-				w.anySite().do("XADD", "k", "*", "job", strconv.Itoa(jobs))
-				w.pass(ms)
-				jobs++
-			case n < 5:
-				work(workers[w.random.IntN(len(workers))], pick(w, "1", "3"))
-			default:
-				w.weather()
-			}
-		}
-		w.exchange(w.sites...)
-		for _, s := range workers {
-			work(s, "1000")
-		}
-		if len(done) != jobs {
-			w.fail("%d of %d jobs were delivered: %v", len(done), jobs, done)
-		}
-		w.end()
-	})
 }

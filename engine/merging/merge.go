@@ -132,14 +132,11 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if was == object.JSON || is == object.JSON {
 		plan = k.planRoot(in, &x, was, is)
 	}
-	var late map[string][][]byte
-	if was == object.Stream && is == object.Stream {
-		late = k.lateEntries(in, &x)
-	}
 	if changed = k.show(&text, was, is, wiped, deadline); is == object.JSON {
 		changed = k.mergeInside(in, x, &plan) || changed
+	} else if is == object.Stream {
+		k.mergeGroups(in, &x)
 	}
-	k.queueLate(late)
 	if was != object.None && deadline != 0 && !k.entry().Exists() && !ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired) {
 		// Sites have emptied it between them. One that has added to it meanwhile must not keep what is lost here.
 		k.head.Deadline.Set(ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})

@@ -120,7 +120,7 @@ type keyMessage struct {
 type member struct {
 	name  []byte
 	place ledger.Place
-	// content is that of a document's container, if it was sent: see documentsend.go.
+	// content is that of a document's container, if it was sent: see documentsend.go. Of a group, it is the ranges of acks.go.
 	content []byte
 }
 
@@ -141,6 +141,8 @@ func (m *keyMessage) read(r *ledger.Reader) bool {
 		last.name = r.Text()
 		if r.Place(&last.place); len(last.name) > 0 && last.name[0] == datatype.TagNode {
 			last.detachContent()
+		} else if len(last.name) > 0 && last.name[0] == datatype.TagGroup {
+			r.Require(last.detachAcks())
 		}
 	}
 	return r.Err() == nil

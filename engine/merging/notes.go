@@ -38,9 +38,11 @@ type note struct {
 	members []memberNote
 	bytes   []byte // backs them
 	counts  bool
-	// groups are how far those of a stream were done, by name; lastID is that of the stream.
-	groups map[string]object.StreamID
+	// groups are the states that those of a stream had, by name, and lastID is that of the stream. acked has all entries that the
+	// command has acknowledged, unless it is zero.
+	groups map[string]groupState
 	lastID object.StreamID
+	acked  idRange
 }
 
 // A memberNote is a member that has changed: one with a name, or the element of a list at a number.
@@ -111,17 +113,17 @@ func (b *Book) expiryOf(m memberNote) int64 {
 func (b *Book) noteStream(n *note, e keyspace.Entry) {
 	b.openHashed(n.database, n.key, n.hash, nil)
 	s := object.StreamOf(b.reader.DBAt(n.database).OpenEntry(n.key, e), b.reader.Limits())
-	n.lastID, n.groups = s.LastID(), noGroups
+	n.lastID, n.groups, n.acked = s.LastID(), noGroups, idRange{}
 	if s.Groups() > 0 {
-		n.groups = make(map[string]object.StreamID, s.Groups())
+		n.groups = make(map[string]groupState, s.Groups())
 		s.EachGroup(func(g *object.StreamGroup) bool {
-			n.groups[string(g.Name())] = datatype.DoneUpTo(g)
+			n.groups[string(g.Name())] = stateOf(g)
 			return true
 		})
 	}
 }
 
-var noGroups = map[string]object.StreamID{}
+var noGroups = map[string]groupState{}
 
 // Increments implements shard.Scribe.
 func (b *Book) Increments() { b.notes.increments = !b.merging }

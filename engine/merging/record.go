@@ -260,8 +260,10 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	}
 	k.storeMember(m.name, p)
 	var sent []byte
-	// The elements of a list may not be in their places yet, and what is sent of a document or a deadline depends on the peer.
-	if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) && !kind.Large && !ledger.Any(p.Writes, ledger.Retimed) {
+	// The elements of a list may not be in their places yet, and what is sent of a group, a document or a deadline depends on the peer.
+	if kind.Tag == datatype.TagGroup {
+		k.forgetAcks(m.name)
+	} else if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) && !kind.Large && !ledger.Any(p.Writes, ledger.Retimed) {
 		if shown := k.shown(m.name); k.sendable(shown) {
 			p.Fill(shown, k.partition.horizon.Settled, kind.Rule)
 			k.buffer = p.Append(k.buffer[:0])
@@ -273,7 +275,7 @@ func (k *key) recordMember(m memberNote, counts bool) {
 
 // retime records the deadline of a member apart from its value, and reports whether it could: all sites and nodes must be able to read that.
 func (k *key) retime(name []byte, p *ledger.Place) bool {
-	if slices.ContainsFunc(k.levels.peers, func(site int) bool { return k.isOlder(uint8(site)) }) || k.engine.CheckLevel(dotsLevel) != nil {
+	if k.hasOlderPeer() || k.engine.CheckLevel(dotsLevel) != nil {
 		return false
 	}
 	shown := k.shown(name)
@@ -283,30 +285,34 @@ func (k *key) retime(name []byte, p *ledger.Place) bool {
 
 var nameLastID = []byte{datatype.TagLastID}
 
-// recordStream records what no MemberObserver is told: the last ID, and how far groups are done.
+// recordStream records what no MemberObserver is told: the last ID, and the changes of groups.
 func (k *key) recordStream(n *note) {
-	home := k.collection(k.database, object.Stream)
-	if home == nil {
+	s, ok := k.stream()
+	if !ok {
 		return
 	}
-	s := object.StreamOf(home, k.reader.Limits())
 	var changed []memberNote
-	if s.LastID() != n.lastID {
-		changed = append(changed, memberNote{name: nameLastID})
-	}
+	var states []groupState // of the first of those
 	s.EachGroup(func(g *object.StreamGroup) bool {
-		if done, was := n.groups[string(g.Name())]; !was || done.Less(datatype.DoneUpTo(g)) {
-			changed = append(changed, memberNote{name: k.nameOf(datatype.TagGroup, object.ElementOf(g.Name()))})
+		if was, existed := n.groups[string(g.Name())]; !existed || was != stateOf(g) {
+			changed, states = append(changed, memberNote{name: k.nameOf(datatype.TagGroup, object.ElementOf(g.Name()))}), append(states, stateOf(g))
 		}
 		return true
 	})
+	if s.LastID() != n.lastID {
+		changed = append(changed, memberNote{name: nameLastID})
+	}
 	for name := range n.groups {
 		if _, stays := s.Group([]byte(name)); !stays {
 			changed = append(changed, memberNote{name: k.nameOf(datatype.TagGroup, object.ElementOf([]byte(name))), fate: object.Goes})
 		}
 	}
-	for _, m := range changed {
-		k.recordMember(m, false)
+	for i, m := range changed {
+		if i < len(states) {
+			k.recordGroup(n, m.name, states[i])
+		} else {
+			k.recordMember(m, false)
+		}
 	}
 }
 

@@ -83,6 +83,10 @@ func (b *Book) isOlder(site uint8) bool {
 	return named != 0 && named < dotsLevel
 }
 
+func (b *Book) hasOlderPeer() bool {
+	return slices.ContainsFunc(b.levels.peers, func(site int) bool { return b.isOlder(uint8(site)) })
+}
+
 // isStable reports whether the horizon of a partition has nothing left to take in.
 func (b *Book) isStable(p *partition) bool {
 	return p.horizon.Stable.Covers(p.seen) && (!b.settles || p.horizon.Settled.Covers(p.seen) && p.progress.Closed.Covers(p.seen.Of(b.site)))

@@ -9,7 +9,6 @@ import (
 type siteKey struct{ k *key }
 
 func (s siteKey) Name() []byte                                    { return s.k.name }
-func (s siteKey) Site() uint8                                     { return s.k.site }
 func (s siteKey) Collection(t object.Type) (datatype.Value, bool) { return s.k.value(t) }
 func (s siteKey) Room(n int) []byte                               { return s.k.room(n) }
 func (s siteKey) Execute(command [][]byte, keyAt int)             { s.k.execute(command, keyAt) }

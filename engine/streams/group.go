@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -360,6 +361,8 @@ func xack(c *shard.Call) error {
 			acknowledged++
 		}
 	}
-	c.CountChanges(acknowledged)
+	if c.CountChanges(acknowledged); acknowledged > 0 {
+		datatype.NoteAcknowledged(c, c.Key(), ids)
+	}
 	return c.Reply.Int(int64(acknowledged))
 }

@@ -1,12 +1,14 @@
 package streams
 
 import (
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
 )
 
-// At a site, an entry of another site may arrive behind the position of a group. The merge makes such an entry pending for
-// object.LateConsumer. XREADGROUP delivers those entries as new ones, before the others, and removes that consumer with the last.
+// At a site, an entry may arrive behind the position of a group, or the group may pass it for the acknowledgements of other sites. The merge
+// makes such an entry pending for object.LateConsumer. XREADGROUP delivers those entries as new ones, before the others, and removes
+// that consumer with the last.
 
 var wordDelConsumer = []byte("DELCONSUMER")
 
@@ -75,6 +77,7 @@ func (r *reading) deliverLate(d *delivery, s *object.StreamView, n int64) int64 
 		g.RemovePending(id)
 		c.Effect(wordXAck, d.key, g.Name(), idText(c, id))
 	}
+	datatype.NoteAcknowledged(c, d.key, late.gone)
 	if holder, _ = g.Consumer(object.LateConsumer); holder.Pending() == 0 && holderNumber != d.to.Number() {
 		g.RemoveConsumer(object.LateConsumer)
 		c.Effect(wordXGroup, wordDelConsumer, d.key, g.Name(), object.LateConsumer)

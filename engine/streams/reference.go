@@ -3,6 +3,7 @@ package streams
 import (
 	"math"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -172,6 +173,7 @@ func xackdel(c *shard.Call) error {
 		w.Int(code)
 	}
 	if n := len(acknowledged) - 3; n > 0 {
+		datatype.NoteAcknowledged(c, c.Key(), d.ids)
 		c.Effect(acknowledged...)
 		d.record(c, &s)
 		c.CountChanges(n)

@@ -434,5 +434,5 @@ func insertNumber(t *Tree, ref ds.Ref, number uint32) {
 	insertLeaf(t, &c, ref, key, key.Less(c.Key()))
 }
 
-// LateConsumer is the name of the consumer that holds, at a site, the entries which have arrived behind their group's position.
+// LateConsumer is the name of the consumer that holds, at a site, the entries behind their group's position that are yet to be delivered.
 var LateConsumer = []byte("hyperkv:late")

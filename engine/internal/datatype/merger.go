@@ -11,9 +11,8 @@ import (
 
 // A SiteKey is the key that package merging works on at the moment.
 type SiteKey interface {
-	// Name is the key's name, and Site the number of this site.
+	// Name is the key's name.
 	Name() []byte
-	Site() uint8
 	// Collection returns the key's value; ok is false unless the key holds that type. The value is valid until the
 	// next command.
 	Collection(t object.Type) (v Value, ok bool)

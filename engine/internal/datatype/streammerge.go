@@ -1,11 +1,11 @@
 package datatype
 
 import (
-	"bytes"
 	"encoding/binary"
 	"slices"
 
 	"hyperkv/internal/invariant"
+	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
@@ -19,7 +19,8 @@ const (
 )
 
 const (
-	idBytes = 16
+	// IDBytes is how many AppendID appends.
+	IDBytes = 16
 	// idTextBytes is how long an ID may be as text.
 	idTextBytes = 41
 )
@@ -29,11 +30,12 @@ func AppendID(dst []byte, id object.StreamID) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, id.Ms), id.Seq)
 }
 
-func idOf(p []byte) object.StreamID {
+// IDOf is the opposite of AppendID.
+func IDOf(p []byte) object.StreamID {
 	return object.StreamID{Ms: binary.BigEndian.Uint64(p), Seq: binary.BigEndian.Uint64(p[8:])}
 }
 
-func isID(p []byte) bool    { return len(p) == idBytes }
+func isID(p []byte) bool    { return len(p) == IDBytes }
 func isEmpty(p []byte) bool { return len(p) == 0 }
 
 func isEntry(p []byte) bool {
@@ -81,13 +83,13 @@ func getStreamMember(k *Merger, v Value, name []byte) (member ledger.Value) {
 	stream := object.StreamOf(v.Home, v.Limits)
 	switch name[0] {
 	case TagLastID:
-		member = ledger.Value{Exists: true, Bytes: AppendID(k.Room(idBytes), stream.LastID())}
+		member = ledger.Value{Exists: true, Bytes: AppendID(k.Room(IDBytes), stream.LastID())}
 	case TagGroup:
 		if g, found := stream.Group(name[1:]); found {
-			member = ledger.Value{Exists: true, Bytes: AppendID(k.Room(idBytes), DoneUpTo(&g))}
+			member = ledger.Value{Exists: true, Bytes: AppendID(k.Room(IDBytes), DoneUpTo(&g))}
 		}
 	case TagEntry:
-		stream.Range(idOf(name[1:]), idOf(name[1:]), func(e *object.StreamEntry) bool {
+		stream.Range(IDOf(name[1:]), IDOf(name[1:]), func(e *object.StreamEntry) bool {
 			k.buffer = appendEntry(k.buffer[:0], e)
 			member = ledger.Value{Exists: true, Bytes: k.Keep(k.buffer)}
 			return false
@@ -98,7 +100,7 @@ func getStreamMember(k *Merger, v Value, name []byte) (member ledger.Value) {
 
 func eachStreamMember(_ *Merger, v Value, to *Visitor) {
 	stream := object.StreamOf(v.Home, v.Limits)
-	var id [idBytes]byte
+	var id [IDBytes]byte
 	stream.EachEntry(func(e *object.StreamEntry) bool {
 		to.bytes = appendEntry(to.bytes[:0], e)
 		return to.Visit(TagEntry, object.ElementOf(AppendID(id[:0], e.ID)), to.bytes, 0)
@@ -116,6 +118,7 @@ var (
 	wordCreate, wordDestroy, wordSetID         = []byte("CREATE"), []byte("DESTROY"), []byte("SETID")
 	wordMkStream, wordZero                     = []byte("MKSTREAM"), []byte("0")
 	wordXClaim, wordRetryCount                 = []byte("XCLAIM"), []byte("RETRYCOUNT")
+	wordXAck, wordDelConsumer                  = []byte("XACK"), []byte("DELCONSUMER")
 	wordForce, wordJustID                      = []byte("FORCE"), []byte("JUSTID")
 )
 
@@ -126,97 +129,94 @@ func applyStream(k *Merger, changes []Change) {
 	}
 	k.RunEach(wordXDel, changes, func(args [][]byte, c *Change) [][]byte {
 		if c.Name[0] == TagEntry && c.Was.Exists {
-			return append(args, idText(k, idOf(c.Name[1:])))
+			return append(args, idText(k, IDOf(c.Name[1:])))
 		}
 		return args
 	})
 	for i := range changes {
 		switch c := &changes[i]; {
 		case c.Name[0] == TagEntry && c.Is.Exists:
-			k.command, _ = appendPairs(append(k.command[:0], wordXAdd, k.Name(), idText(k, idOf(c.Name[1:]))), c.Is.Bytes)
+			k.command, _ = appendPairs(append(k.command[:0], wordXAdd, k.Name(), idText(k, IDOf(c.Name[1:]))), c.Is.Bytes)
 			k.Execute(k.command, 1)
 		case c.Name[0] == TagGroup:
-			applyGroup(k, c, changes)
+			applyGroup(k, c)
 		case c.Name[0] == TagLastID && c.Is.Exists:
-			if stream := mergedStream(k); stream.LastID().Less(idOf(c.Is.Bytes)) {
-				k.Run(wordXSetID, idText(k, idOf(c.Is.Bytes)))
+			if stream := mergedStream(k); stream.LastID().Less(IDOf(c.Is.Bytes)) {
+				k.Run(wordXSetID, idText(k, IDOf(c.Is.Bytes)))
 			}
 		}
 	}
 }
 
-// applyGroup lets a group skip the entries that it is done with at another site. It stops at an entry that this site
-// has added: the other site may have got that entry late, behind where its own readers were. An entry that comes with the
-// changes is one that this site had lost, together with the record of its delivery.
-func applyGroup(k *Merger, c *Change, changes []Change) {
-	name := c.Name[1:]
-	if !c.Is.Exists {
-		runXGroup(k, wordDestroy, name)
-		return
-	}
-	stream, done := mergedStream(k), idOf(c.Is.Bytes)
-	g, found := stream.Group(name)
-	if !found {
-		runXGroup(k, wordCreate, name, idText(k, done))
-		return
-	}
-	skipped, site := g.LastID(), k.Site()
-	if from, ok := skipped.Next(); ok {
-		stream.Range(from, done, func(e *object.StreamEntry) bool {
-			if uint8(e.ID.Seq) != site || hasEntry(changes, e.ID) {
-				skipped = e.ID
-			}
-			return skipped == e.ID
-		})
-	}
-	if skipped != g.LastID() {
-		runXGroup(k, wordSetID, name, idText(k, skipped))
-	}
-}
-
-func hasEntry(changes []Change, id object.StreamID) bool {
-	_, found := slices.BinarySearchFunc(changes, AppendID([]byte{TagEntry}, id), func(c Change, name []byte) int { return bytes.Compare(c.Name, name) })
-	return found
-}
-
-// IsEntryOf reports whether a member is a stream's entry that a site has added.
-func IsEntryOf(name []byte, site uint8) bool {
-	return name[0] == TagEntry && uint8(idOf(name[1:]).Seq) == site
-}
-
-// A GroupPosition is how far a consumer group has read. The Position is from AppendID.
-type GroupPosition struct {
-	Name         string
-	Position     []byte
-	HasConsumers bool
-}
-
-// GroupsBeyond returns the groups of the key's stream that have reached an entry, given as a member's name.
-func GroupsBeyond(k *Merger, entry []byte) (groups []GroupPosition) {
+// applyGroup creates or destroys a group. Package merging moves it, by the three functions that follow.
+func applyGroup(k *Merger, c *Change) {
 	stream := mergedStream(k)
-	stream.EachGroup(func(g *object.StreamGroup) bool {
-		if !g.LastID().Less(idOf(entry[1:])) {
-			groups = append(groups, GroupPosition{string(g.Name()), AppendID(nil, g.LastID()), g.Consumers() > 0})
-		}
-		return true
-	})
-	return groups
+	if !c.Is.Exists {
+		runXGroup(k, wordDestroy, c.Name[1:])
+	} else if _, found := stream.Group(c.Name[1:]); !found {
+		runXGroup(k, wordCreate, c.Name[1:], idText(k, IDOf(c.Is.Bytes)))
+	}
 }
 
-// DeliverLate makes entries pending for object.LateConsumer, if the key's stream still has the group and that has passed them.
-func DeliverLate(k *Merger, group []byte, entries [][]byte) {
-	for some := range slices.Chunk(entries, commandMembersMax) {
-		stream := mergedStream(k)
-		g, found := stream.Group(group)
-		if !found || g.LastID().Less(idOf(some[len(some)-1][1:])) {
-			return
+// MoveGroup sets the position of a group.
+func MoveGroup(k *Merger, group []byte, position object.StreamID) {
+	runXGroup(k, wordSetID, group, idText(k, position))
+}
+
+// DeliverLate makes entries pending for object.LateConsumer, if they lie behind the group's position and are not pending. It overwrites ids.
+func DeliverLate(k *Merger, group []byte, ids []object.StreamID) {
+	if len(ids) == 0 {
+		return
+	}
+	stream := mergedStream(k)
+	g, _ := stream.Group(group)
+	ids = slices.DeleteFunc(ids, func(id object.StreamID) bool {
+		_, isPending := g.FindPending(id)
+		return isPending || g.LastID().Less(id)
+	})
+	runWithIDs(k, [][]byte{wordXClaim, k.Name(), group, object.LateConsumer, wordZero}, ids, wordRetryCount, wordZero, wordForce, wordJustID)
+}
+
+// Acknowledge ends pending entries of a group, and removes object.LateConsumer with its last entry.
+func Acknowledge(k *Merger, group []byte, ids []object.StreamID) {
+	if len(ids) == 0 {
+		return
+	}
+	runWithIDs(k, [][]byte{wordXAck, k.Name(), group}, ids)
+	stream := mergedStream(k)
+	g, _ := stream.Group(group)
+	if holder, found := g.Consumer(object.LateConsumer); found && holder.Pending() == 0 {
+		runXGroup(k, wordDelConsumer, group, object.LateConsumer)
+	}
+}
+
+// runWithIDs runs a command that has IDs between other arguments, in as few parts as may be.
+func runWithIDs(k *Merger, before [][]byte, ids []object.StreamID, after ...[]byte) {
+	for some := range slices.Chunk(ids, commandMembersMax) {
+		k.command = append(k.command[:0], before...)
+		for _, id := range some {
+			k.command = append(k.command, idText(k, id))
 		}
-		k.command = append(k.command[:0], wordXClaim, k.Name(), group, object.LateConsumer, wordZero)
-		for _, entry := range some {
-			k.command = append(k.command, idText(k, idOf(entry[1:])))
-		}
-		k.command = append(k.command, wordRetryCount, wordZero, wordForce, wordJustID)
+		k.command = append(k.command, after...)
 		k.Execute(k.command, 1)
+	}
+}
+
+// An AckObserver is the object.MemberObserver of a stream at a site.
+type AckObserver interface {
+	// Acknowledged says that an entry is no longer pending in a group.
+	Acknowledged(id object.StreamID)
+}
+
+// NoteAcknowledged tells a site among which entries a command has acknowledged some. Without that, the site looks at all that are pending.
+func NoteAcknowledged(c *shard.Call, key []byte, ids []object.StreamID) {
+	if len(ids) == 0 {
+		return
+	}
+	if o, ok := c.ObserveAgain(key).(AckObserver); ok {
+		for _, id := range ids {
+			o.Acknowledged(id)
+		}
 	}
 }
 
