@@ -6,15 +6,15 @@ import (
 )
 
 // A Site is a place that makes changes one after the other. Sites are numbered from 1.
-type Site uint8
+type Site uint16
 
-// A Dot names a change: its site in the highest byte, and its number there, from 1.
+// A Dot names a change: its site in the highest two bytes, and its number there, from 1.
 type Dot uint64
 
 // Settled is the dot of everything that all sites have seen.
 const Settled Dot = 0
 
-const numberBits = 56
+const numberBits = 48
 
 // DotOf is the dot of a site's change.
 func DotOf(site Site, number uint64) Dot { return Dot(site)<<numberBits | Dot(number) }
@@ -66,6 +66,9 @@ func (v Vector) With(d Dot) Vector {
 
 // Union has the dots of both.
 func (v Vector) Union(other Vector) Vector {
+	if len(v) < len(other) { // each new dot makes a copy
+		v, other = other, v
+	}
 	for _, d := range other {
 		v = v.With(d)
 	}

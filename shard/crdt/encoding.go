@@ -112,7 +112,7 @@ func (d *Decoder) Text() (s string) {
 
 // Dot reads one.
 func (d *Decoder) Dot() Dot {
-	site := d.renumber(Site(d.Number(math.MaxUint8)))
+	site := d.renumber(Site(d.Number(math.MaxUint16)))
 	if site == 0 {
 		return Settled
 	}
@@ -133,7 +133,7 @@ func (d *Decoder) Vector() (v Vector) {
 }
 
 func (d *Decoder) site() Site {
-	site := d.renumber(Site(d.Number(math.MaxUint8)))
+	site := d.renumber(Site(d.Number(math.MaxUint16)))
 	d.Require(site != 0)
 	return site
 }

@@ -81,27 +81,29 @@ func (m Map[V]) Exists() bool { return m.Len() > 0 }
 func (m Map[V]) IsZero() bool { return m.root == nil }
 
 // Encode implements Value.
-func (m Map[V]) Encode(e *Encoder) {
+func (m Map[V]) Encode(e *Encoder) { m.encode(e, (*Encoder).Text) }
+
+func (m Map[V]) encode(e *Encoder, writeKey func(*Encoder, string)) {
 	if e.Flag(m.replaces); m.root == nil {
 		e.Count(0)
 		return
 	}
 	e.Count(m.root.size)
 	for key, value := range m.root.all {
-		e.Text(key)
+		writeKey(e, key)
 		value.Encode(e)
 	}
 }
 
 // Decode implements Value.
-func (Map[V]) Decode(d *Decoder) Map[V] { return decodeMap[V](d, anyText) }
+func (Map[V]) Decode(d *Decoder) Map[V] { return decodeMap[V](d, (*Decoder).Text) }
 
-func decodeMap[V Value[V]](d *Decoder, valid func(key string) bool) Map[V] {
+func decodeMap[V Value[V]](d *Decoder, readKey func(*Decoder) string) Map[V] {
 	m, before := Map[V]{replaces: d.Flag()}, ""
 	d.Each(func() {
 		var value V
-		key := d.Text()
-		d.Require(valid(key) && (m.root == nil || key > before))
+		key := readKey(d)
+		d.Require(m.root == nil || key > before)
 		m, before = m.With(key, value.Decode(d)), key
 	})
 	return m

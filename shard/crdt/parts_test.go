@@ -82,6 +82,7 @@ func TestStreamIDsRunOut(t *testing.T) {
 	f(crdt.StreamID{Millis: 5, Sequence: most - 1}, 255, crdt.StreamID{Millis: 5, Sequence: most}, true)
 	f(crdt.StreamID{Millis: 5, Sequence: most - 1}, 1, crdt.StreamID{Millis: 6, Sequence: 1}, true)
 	f(crdt.StreamID{Millis: most, Sequence: most}, 255, crdt.StreamID{}, false)
+	f(crdt.StreamID{Millis: 5}, 256, crdt.StreamID{}, false)
 }
 
 // Redis answers PFCOUNT the same for these elements.

@@ -73,17 +73,7 @@ func (s Sequence) Exists() bool { return s.elements.Exists() }
 func (s Sequence) IsZero() bool { return s.elements.IsZero() }
 
 // Encode implements Value.
-func (s Sequence) Encode(e *Encoder) { s.elements.Encode(e) }
+func (s Sequence) Encode(e *Encoder) { s.elements.encode(e, encodePosition) }
 
 // Decode implements Value.
-func (Sequence) Decode(d *Decoder) Sequence {
-	read := decodeMap[Register](d, func(key string) bool { return position(key).valid() })
-	if d.sites == nil || d.failed {
-		return Sequence{read}
-	}
-	elements := Map[Register]{replaces: read.replaces}
-	for key, element := range read.root.all {
-		elements = elements.With(string(position(key).renumbered(d)), element)
-	}
-	return Sequence{elements}
-}
+func (Sequence) Decode(d *Decoder) Sequence { return Sequence{decodeMap[Register](d, decodePosition)} }

@@ -36,8 +36,12 @@ type Stream struct {
 // idsPerSequence is how many sequence numbers lie between two of one site: the lowest byte is the site.
 const idsPerSequence = 256
 
-// NextID is the first ID of a site that is not before a time and lies behind LastID. False says that there is none.
+// NextID is the first ID of a site that is not before a time and lies behind LastID. False says that there is none,
+// as for each site above 255.
 func (s Stream) NextID(site Site, millis uint64) (id StreamID, ok bool) {
+	if site >= idsPerSequence {
+		return id, false
+	}
 	last := s.LastID()
 	if millis > last.Millis {
 		return StreamID{millis, uint64(site)}, true
@@ -138,7 +142,12 @@ func (s Stream) Encode(e *Encoder) {
 // Decode implements Value.
 func (s Stream) Decode(d *Decoder) Stream {
 	isID := func(key string) bool { return len(key) == streamIDBytes }
-	return Stream{decodeMap[Register](d, isID), decodeSiblings(d, isID), s.groups.Decode(d), clears(d.Vector())}
+	readID := func(d *Decoder) string {
+		key := d.Text()
+		d.Require(isID(key))
+		return key
+	}
+	return Stream{decodeMap[Register](d, readID), decodeSiblings(d, isID), s.groups.Decode(d), clears(d.Vector())}
 }
 
 // A group is the Value that sites share of the readers of a stream.

@@ -3,7 +3,6 @@ package crdtstore
 import (
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -83,23 +82,13 @@ func siteOf(writers []string, writer string) crdt.Site {
 	return crdt.Site(at + 1)
 }
 
-const (
-	// writersMax is how many numbers a crdt.Site has. Past it, a key is refused with ErrTooManyWriters.
-	writersMax = math.MaxUint8
-	// A lineage with lineageWritersMax writers, or in a key with writersReusedFrom writers, reuses one of its own. The
-	// remaining numbers are for new lineages, and for the writers that disconnected sites add at the same time.
-	lineageWritersMax = 64
-	writersReusedFrom = 192
-)
+// writersMax is how many numbers a crdt.Site has. Past it, a key is refused with ErrTooManyWriters.
+const writersMax = math.MaxUint16
 
-// chooseWriter returns the ID under which one run of a server changes one lineage. IDs begin with the site_id, so the
-// lower site wins a tie, as in package crdt.
-func chooseWriter(writers []string, site int, lineage, runID string) string {
-	prefix, digest := fmt.Sprintf("%03d-%s-", site, lineage), sha256.Sum256([]byte(runID))
-	writer := prefix + hex.EncodeToString(digest[:6])
-	own := slices.DeleteFunc(slices.Clone(writers), func(w string) bool { return !strings.HasPrefix(w, prefix) })
-	if len(own) == 0 || slices.Contains(own, writer) || len(own) < lineageWritersMax && len(writers) < writersReusedFrom {
-		return writer
-	}
-	return own[binary.BigEndian.Uint64(digest[:])%uint64(len(own))]
+// writerID is the ID under which one run of a server changes one lineage. No other run may use the ID: that run may have been restored
+// from a backup, and would give out dots again that other sites have. IDs begin with the site_id, so the lower site wins a tie, as in
+// package crdt.
+func writerID(site int, lineage, runID string) string {
+	digest := sha256.Sum256([]byte(runID))
+	return fmt.Sprintf("%03d-%s-%x", site, lineage, digest[:6])
 }

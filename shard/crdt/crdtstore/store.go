@@ -20,8 +20,8 @@ var (
 	ErrWrongType = errors.New("the key holds another type")
 	// ErrContention reports that other clients of the site have written the key first, in every attempt.
 	ErrContention = errors.New("other clients have changed the key during each attempt")
-	// ErrTooManyWriters reports that the key would need more than 255 writer IDs.
-	ErrTooManyWriters = errors.New("the key has more than 255 writer IDs: delete it while all sites are connected")
+	// ErrTooManyWriters reports that the key would need more than 65,535 writer IDs.
+	ErrTooManyWriters = errors.New("the key has more than 65,535 writer IDs: delete it while all sites are connected")
 )
 
 // A DamagedError reports a field that cannot be decoded. After HDEL of the field, the key has what the other fields have.
@@ -134,7 +134,7 @@ func (s *Store[V]) attempt(ctx context.Context, key string, f func(crdt.Event, V
 		lineage = fields[at].lineage
 	}
 	writers := writersOf(fields)
-	writer := chooseWriter(writers, site, lineage, runID)
+	writer := writerID(site, lineage, runID)
 	if at, found := slices.BinarySearch(writers, writer); !found {
 		writers = slices.Insert(writers, at, writer)
 	}

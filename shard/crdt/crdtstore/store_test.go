@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -90,21 +91,53 @@ func TestSequencesOfSitesThatHaveNotMet(t *testing.T) {
 	}
 }
 
+// Each run writes after a restore, without having seen the write of the run before.
+func TestRestoredSiteLosesNoWriteAfterManyRestarts(t *testing.T) {
+	kv := open(t)
+	counters := func(run int) *crdtstore.Store[crdt.Counter] {
+		return crdtstore.New[crdt.Counter](asSite(kv, 1, run), "counter")
+	}
+	for run := range 100 {
+		update(t, counters(run), "backup", addOne)
+	}
+	for run := 100; run < 300; run++ {
+		do(t, kv, "COPY", "backup", "restored", "REPLACE")
+		update(t, counters(run), "restored", addOne)
+		do(t, kv, append([]string{"HSET", "n"}, do(t, kv, "HGETALL", "restored")...)...)
+	}
+	if n := update(t, counters(300), "n", addOne); n.Sum().String() != "301" {
+		t.Errorf("301 runs have counted %v", n.Sum())
+	}
+}
+
+func TestSequenceOfManyWriters(t *testing.T) {
+	kv := open(t)
+	var want []string
+	for run := range 300 {
+		index, element := run*run%(run/2+1), fmt.Sprint(run)
+		want = slices.Insert(want, index, element)
+		lists := crdtstore.New[crdt.Sequence](asSite(kv, 1+run%3, run), "list")
+		update(t, lists, "l", func(e crdt.Event, s crdt.Sequence) crdt.Sequence { return s.Insert(e, index, element) })
+	}
+	if have, err := crdtstore.New[crdt.Sequence](asSite(kv, 1, 0), "list").Get(t.Context(), "l"); err != nil || !slices.Equal(slices.Collect(have.Elements), want) {
+		t.Error(slices.Collect(have.Elements), err)
+	}
+}
+
 func TestWriterIDsAreBounded(t *testing.T) {
 	kv := open(t)
-	var n crdt.Counter
-	for run := range 300 {
-		n = update(t, crdtstore.New[crdt.Counter](asSite(kv, 1, run), "counter"), "n", addOne)
+	counters := crdtstore.New[crdt.Counter](asSite(kv, 1, 1), "counter")
+	update(t, counters, "n", addOne)
+	var others []string
+	for i := range math.MaxUint16 - 1 {
+		others = append(others, fmt.Sprintf("002-%016x-%012x", 0, i))
 	}
-	if n.Sum().String() != "300" {
-		t.Errorf("300 restarts have counted %v", n.Sum())
+	state, _ := crdt.NewReplica[crdt.Counter](1).State().MarshalBinary()
+	do(t, kv, "HSET", "n", fmt.Sprintf("crdt:2:%016x:%016x", 0, 0), `go "counter" `+strings.Join(others, ",")+" "+string(state))
+	if n, err := counters.Get(t.Context(), "n"); err != nil || n.Sum().String() != "1" {
+		t.Error(n.Sum(), err)
 	}
-	for site := 2; site <= 255; site++ {
-		do(t, kv, "DEL", "apart")
-		update(t, crdtstore.New[crdt.Counter](asSite(kv, site, 1), "counter"), "apart", addOne)
-		do(t, kv, append([]string{"HSET", "n"}, do(t, kv, "HGETALL", "apart")...)...)
-	}
-	if _, err := crdtstore.New[crdt.Counter](asSite(kv, 1, 1), "counter").Get(t.Context(), "n"); !errors.Is(err, crdtstore.ErrTooManyWriters) {
+	if _, err := crdtstore.New[crdt.Counter](asSite(kv, 1, 2), "counter").Update(t.Context(), "n", addOne); !errors.Is(err, crdtstore.ErrTooManyWriters) {
 		t.Error(err)
 	}
 }
