@@ -106,7 +106,7 @@ func (m *groupMerge) apply(arrivals []object.StreamID) {
 		}
 		return is
 	})
-	if position != was {
+	if position != was || behind > 0 { // which also has the group count its lag anew
 		datatype.MoveGroup(&m.merger, m.member[1:], position)
 	}
 	datatype.DeliverLate(&m.merger, m.member[1:], late)
@@ -145,7 +145,7 @@ func (m *groupMerge) mayPass(id object.StreamID) bool {
 
 // log tells the ackLog of the merge. The place is the joined one.
 func (m *groupMerge) log(p *ledger.Place) {
-	if m.isNew || m.isRewound {
+	if m.isNew || m.isRewound || m.own != ledger.Settled { // a rescue is for a site that has lost the group
 		m.forgetAcks(m.member)
 		return
 	}

@@ -12,6 +12,7 @@ func TestGroupDeliversEntriesThatArriveLate(t *testing.T) {
 		"before new ones": "1 XADD k 9 f e; sync; 1" + read + "[k [[5-2 [f a]] [6-2 [f b]]]]; 1" + read + "[k [[7-2 [f c]] [9-1 [f e]]]]; 1" + read + "nil; " +
 			"1 XPENDING k g → [4 5-2 9-1 [[c 4]]]; 1 XGROUP DELCONSUMER k g hyperkv:late → 0",
 		"without acknowledgement": "sync; 1 XREADGROUP GROUP g c NOACK STREAMS k > → [k [[5-2 [f a]] [6-2 [f b]] [7-2 [f c]]]]; 1 XPENDING k g → [0 nil nil nil]",
+		"and counts them as read": "sync; 1 XREADGROUP GROUP g c NOACK STREAMS k >; 1 XINFO GROUPS k → [[name g consumers 1 pending 0 last-delivered-id 8-1 entries-read 4 lag 0]]",
 		"not if their site has":   "2 XREADGROUP GROUP g c STREAMS k >; 2 XACK k g 5-2 6-2; sync; 1" + read + "[k [[7-2 [f c]]]]",
 		"not once deleted":        "sync; 2 XDEL k 5-2 6-2; sync; 1" + read + "[k [[7-2 [f c]]]]; 1 XPENDING k g → [1 7-2 7-2 [[c 1]]]",
 		"after their consumer":    "1 XGROUP DELCONSUMER k g c; sync; 1" + read + "[k [[5-2 [f a]] [6-2 [f b]]]]",

@@ -118,6 +118,7 @@ var (
 	wordCreate, wordDestroy, wordSetID         = []byte("CREATE"), []byte("DESTROY"), []byte("SETID")
 	wordMkStream, wordZero                     = []byte("MKSTREAM"), []byte("0")
 	wordXClaim, wordRetryCount                 = []byte("XCLAIM"), []byte("RETRYCOUNT")
+	wordEntriesRead                            = []byte("ENTRIESREAD")
 	wordXAck, wordDelConsumer                  = []byte("XACK"), []byte("DELCONSUMER")
 	wordForce, wordJustID                      = []byte("FORCE"), []byte("JUSTID")
 )
@@ -158,9 +159,13 @@ func applyGroup(k *Merger, c *Change) {
 	}
 }
 
-// MoveGroup sets the position of a group.
+// MoveGroup sets the position of a group, and counts the entries up to there as read.
 func MoveGroup(k *Merger, group []byte, position object.StreamID) {
-	runXGroup(k, wordSetID, group, idText(k, position))
+	stream, read := mergedStream(k), int64(-1)
+	if !position.Less(stream.FirstID()) && !stream.DeletedBehind(position) {
+		read = max(stream.Added()-int64(stream.EntriesBehind(position)), 0)
+	}
+	runXGroup(k, wordSetID, group, idText(k, position), wordEntriesRead, k.number(read))
 }
 
 // DeliverLate makes entries pending for object.LateConsumer, if they lie behind the group's position and are not pending. It overwrites ids.
