@@ -63,7 +63,7 @@ func (s *Shard) loadDueMembers(due []Need) {
 		})
 	}
 	s.Do(func() {
-		now := s.set.Now()
+		now := s.dueMillis()
 		s.eachNeeded(due, func(_ int, e keyspace.Entry) {
 			if at := e.MemberDeadline(); at != 0 && at <= now && e.IsStub() {
 				e.DB().PostponeMembers(e, now+memberRetryMillis)
@@ -88,7 +88,7 @@ func (s *Shard) expireFetched(p *expiryProgress) {
 	if s.role.follows.Load() || !s.set.expiresActively() {
 		p.left = nil
 	}
-	now, start := s.set.Now(), clock.Monotonic()
+	now, start := s.dueMillis(), clock.Monotonic()
 	for len(p.left) > 0 && clock.Monotonic()-start <= expireSliceNanos {
 		if !s.expireBatchOf(p, now) {
 			p.left, p.pagedMembers = p.left[1:], 0

@@ -17,6 +17,8 @@ type expiry struct {
 	Node
 	// databases are those that had deadlines when they were last published.
 	databases databaseSet
+	// lagMillis is that of SetExpiryLag.
+	lagMillis int64
 	// armed is the time the keeper will act at, in milliseconds since the
 	// epoch. Written under the turn, read by the keeper.
 	armed atomic.Int64
@@ -55,6 +57,21 @@ func (x *expiry) arm(s *Shard, at int64) {
 	}
 }
 
+// SetExpiryLag keeps keys and members in place, absent to readers, for so long after their deadlines. Only writes remove them
+// earlier. Owned by the turn.
+func (s *Shard) SetExpiryLag(millis int64) {
+	if millis < s.expiry.lagMillis {
+		s.expiry.arm(s, s.set.Now())
+	}
+	s.expiry.lagMillis = millis
+}
+
+// ExpiryLag is that of SetExpiryLag. Owned by the turn.
+func (s *Shard) ExpiryLag() (millis int64) { return s.expiry.lagMillis }
+
+// dueMillis is the time up to which the keeper removes keys and members.
+func (s *Shard) dueMillis() int64 { return s.set.Now() - s.expiry.lagMillis }
+
 // RunOn implements Job: one slice.
 func (x *expiry) RunOn(s *Shard) {
 	start := clock.Monotonic()
@@ -77,7 +94,7 @@ func (s *Shard) noteDeadlines(number int) {
 
 // expireSlice removes keys and members whose time has come for about expireSliceNanos and
 // returns when to go on.
-func (s *Shard) expireSlice() (next int64) {
+func (s *Shard) expireSlice() int64 {
 	if s.role.follows.Load() {
 		return s.set.Now() + followerRetryMillis
 	}
@@ -89,7 +106,7 @@ func (s *Shard) expireSlice() (next int64) {
 	if s.set.CopiesTooManyPages() {
 		return now + expireCrowdedMillis
 	}
-	next = never
+	next, due := int64(never), now-s.expiry.lagMillis
 	start := clock.Monotonic()
 	removed := 0
 	for number := range s.stats.touched.all { // earlier in this turn, and not published yet
@@ -99,7 +116,7 @@ func (s *Shard) expireSlice() (next int64) {
 		s.steps.databases++
 		db := s.databases[number]
 		for db.Volatile() != 0 {
-			e := db.NextDue(now)
+			e := db.NextDue(due)
 			if !e.Exists() {
 				break
 			}
@@ -118,7 +135,7 @@ func (s *Shard) expireSlice() (next int64) {
 		if db.WithMembers() == 0 {
 			continue
 		}
-		if more, spared := s.expireDueMembers(number, db, now, start); spared {
+		if more, spared := s.expireDueMembers(number, db, due, start); spared {
 			return now + expireRetryMillis
 		} else if more {
 			s.set.LongAhead()
@@ -129,7 +146,7 @@ func (s *Shard) expireSlice() (next int64) {
 		}
 	}
 	s.expiry.deferred.Store(false)
-	return next
+	return min(next, never-s.expiry.lagMillis) + s.expiry.lagMillis
 }
 
 func (set *Set) expiresActively() bool { return set.ActiveExpiry.Load() && set.ExpiryHeld.Load() <= 0 }
@@ -167,7 +184,7 @@ func (s *Shard) enterAfterExpiry() {
 // held removes it: nothing has expired for whoever repeats that write.
 func (s *Shard) holdsExpiry(c *Call) bool {
 	writes := s.set.hooks.Writes
-	return s.role.follows.Load() || s.set.ExpiryHeld.Load() > 0 && (writes == nil || !writes(c.Command))
+	return s.role.follows.Load() || (s.set.ExpiryHeld.Load() > 0 || s.expiry.lagMillis > 0) && (writes == nil || !writes(c.Command))
 }
 
 // expireFound removes a key that a command has found past its deadline.

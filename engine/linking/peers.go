@@ -291,8 +291,8 @@ func (ps *peers) warnOfClock(site int, ahead time.Duration) {
 	defer ps.lock()()
 	if p := &ps.all[site]; time.Since(p.warnedOfClock) > time.Minute {
 		p.warnedOfClock = time.Now()
-		ps.log.Warn("the clock of another site is ahead of this one's: that site expires keys early and deletes them at all sites, "+
-			"at once if their TTL is shorter than the difference, and it wins conflicts", "site", site, "ahead", ahead.Round(time.Second).String())
+		ps.log.Warn("the clock of another site is ahead of this one's: that site wins conflicts, its clients see keys expire early, "+
+			"and the TTLs that it sets last longer here", "site", site, "ahead", ahead.Round(time.Second).String())
 	}
 }
 

@@ -27,6 +27,8 @@ type Book struct {
 	// that dots are settled.
 	present, relayed []uint8
 	settles          bool
+	// lagsMillis has, by site, at most how far the clock is ahead of those that have rescued a key from it: see skew.go.
+	lagsMillis map[uint8]int64
 
 	// reader reads the data and changes the ledger, and runner runs the commands by which merges change the data.
 	reader, runner shard.Call
@@ -107,7 +109,7 @@ func (b *Book) trimScratch() {
 // this site, which takes long.
 func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	b := &Book{engine: e, shard: s, log: o.Log, site: uint8(o.Site), token: o.Random, client: shard.Client{Primary: true, Exact: true, NoTouch: true}}
-	b.backlogBytes = int(e.Params.Int("site_backlog"))
+	b.backlogBytes, b.lagsMillis = int(e.Params.Int("site_backlog")), map[uint8]int64{}
 	b.renewScratch()
 	var fresh PartitionSet
 	for number := range slot.Partitions {
@@ -146,7 +148,10 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 }
 
 // End lets the shard go on without it. Its outlets and inlets are not to be used any more.
-func (b *Book) End() { b.shard.SetScribe(nil) }
+func (b *Book) End() {
+	b.shard.SetScribe(nil)
+	b.shard.SetExpiryLag(0)
+}
 
 // Site implements shard.Scribe.
 func (b *Book) Site() int { return int(b.site) }

@@ -56,5 +56,5 @@
 //
 // Expiry is a change too, so a wrong expiry would be replicated, and all sites would agree on it. A merge therefore
 // lifts a deadline that meets a write dated at or after the deadline (expiry.go). A separate oracle checks which writes
-// a deadline may remove (expiryoracle_test.go).
+// a deadline may remove (expiryoracle_test.go). An expiry that comes early by the receiver's clock is undone (skew.go).
 package merging

@@ -23,12 +23,12 @@ import (
 //
 // A lift is made of writes and runs like any other change, so a site of an earlier release follows it.
 //
-// A site that takes a partition whole gives up its expiry of a key whose life the sender has made longer (mergeWhole,
-// yieldEarlierLife). It does the same for a key or member (expiredUnseen) with settled values, which have no dates.
+// skew.go has the rules for clocks that differ. A site that takes a partition whole gives up its expiry of a key whose life the sender has
+// made longer (mergeWhole, yieldEarlierLife). It does the same for a key or member (expiredUnseen) with settled values, which have no dates.
 
 // expireBeforeMerge is step 1.
 func (k *key) expireBeforeMerge(x *meeting) {
-	if k.expireOverdue() {
+	if k.reviewLags(x); k.expireOverdue() {
 		x.Mine = slices.Clone(k.partition.seen)
 	}
 }
@@ -40,14 +40,14 @@ func (k *key) expireOverdue() bool {
 	if !e.Exists() || k.ignoresLateWrites {
 		return false
 	}
-	passed := func(deadline int64) bool { return deadline != 0 && deadline <= c.Clock }
+	passed := func(deadline int64) bool { return deadline != 0 && deadline <= k.dueMillis() }
 	whole := passed(e.Deadline())
 	if !whole && !passed(e.MemberDeadline()) {
 		return false
 	}
 	// The Book records the expiry as this site's change.
 	database, name, hash, now, merging := k.database, k.name, k.reader.FirstHash, c.Now, k.merging
-	if c.Now, k.merging = c.Clock, false; whole {
+	if c.Now, k.merging = k.dueMillis(), false; whole {
 		k.merger.Run(wordPersist) // any write command expires the overdue key that it finds
 	} else {
 		k.executeWith([][]byte{wordPersist, name}, 1, expireDueMembers)
@@ -73,7 +73,7 @@ func (o *Outlet) expireBeforeSending(p *partition) {
 	var overdue []named
 	for r := (ledger.Reader{Bytes: o.changed.names(p.number)}); r.More(); {
 		n := readNamed(&r)
-		if at := deadlineOf(b.shallowEntry(n)); at != 0 && at <= b.runner.Clock {
+		if at := deadlineOf(b.shallowEntry(n)); at != 0 && at <= b.dueMillis() {
 			overdue = append(overdue, named{database: n.database, key: bytes.Clone(n.key)}) // an expiry changes the roll
 		}
 	}
@@ -86,7 +86,7 @@ func (o *Outlet) expireBeforeSending(p *partition) {
 func (b *Book) mayHoldOverdue() bool {
 	b.runner.BeginClient(&b.client, &b.reply)
 	for _, db := range b.shard.AllDatabases {
-		if at, any := db.NextDeadline(); any && at <= b.runner.Clock {
+		if at, any := db.NextDeadline(); any && at <= b.dueMillis() {
 			return b.shard.Set().ExpiryHeld.Load() == 0
 		}
 	}

@@ -16,7 +16,7 @@ type meeting struct {
 	whole, healing, keepsOwn bool
 	// cleared says that this site has removed all members of the key, and the other has not seen that.
 	cleared bool
-	// rescues says that the other site has let the key expire, whose life this one has made longer.
+	// rescues says that the other site has let the key expire, whose life this one has made longer, or whose time has not come here.
 	rescues bool
 	// level is the feature level of the other site, if the keys come whole.
 	level int
@@ -157,6 +157,7 @@ func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, 
 	if x.keepsOwn {
 		return
 	}
+	k.noteRescue(mine, theirs, x)
 	theirs.Settle(k.partition.horizon.Settled, rule)
 	switch {
 	case !x.whole:
@@ -196,6 +197,10 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 	k.join(nil, mine, theirs, ledger.Longest, x)
 	if k.counts.Conflicts = conflicts; isUnseen {
 		k.keepDeadline(unseen)
+	}
+	if at := deadlineOf(k.entry()); k.isEarlyExpiry(mine, at, x) {
+		mine.Set(ledger.Write{Dot: k.ownDot(nil), Deadline: at})
+		return true
 	}
 	var expiredAt int64
 	for _, w := range mine.Writes {
@@ -265,9 +270,9 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 	k.rescue(c, &c.place, theirs, x)
 }
 
-// rescue writes again what another site has only removed because it did not know of a longer life.
+// rescue writes again what another site has only removed because it did not know of a longer life, or because its clock is ahead.
 func (k *key) rescue(c *change, mine, theirs *ledger.Place, x *meeting) {
-	if (x.rescues || k.rescuesMember(mine, x)) && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
+	if (x.rescues || k.rescuesMember(mine, x) || k.isEarlyExpiry(mine, c.was.Deadline, x)) && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
 		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: c.was.Bytes, Deadline: c.was.Deadline})
 		c.is = c.was
 	}

@@ -35,6 +35,7 @@ func (b *Book) Tick(backlogBytes int) {
 func (b *Book) Advance(peers []Peer) {
 	b.countCatchUp()
 	b.followPeers(peers)
+	b.dropAbsentLags()
 	reports, quiet := make([]ledger.Report, len(b.present)), true
 	for _, p := range b.mine {
 		if p.writer.Life() != 0 && b.hasAllOwnChanges(p, peers) {

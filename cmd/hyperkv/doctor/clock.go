@@ -55,7 +55,7 @@ func checkClock(_ context.Context, e *exam, f *findings) {
 	}
 	if early > 0 {
 		f.add(Warning, "Writes from other sites have arrived %s with a timestamp over 5 s in the future. "+
-			"The site whose clock is ahead wins conflicts. It also expires keys early and deletes them at all sites, at once if their TTL is shorter than the difference.", count(early, "time")).advise(keepClocks)
+			"The site whose clock is ahead wins conflicts. Its clients see keys expire early, and the TTLs that it sets last longer at the other sites.", count(early, "time")).advise(keepClocks)
 	}
 	f.otherwise("The server's clock is within %v of this machine%s.", clocksApartMax, andPeers(compared))
 }

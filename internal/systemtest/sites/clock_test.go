@@ -25,14 +25,18 @@ func TestClockThatIsAheadIsNamedWithItsConsequence(t *testing.T) {
 		t.Fatalf("clocks that agree are named:\n%s", server.server.Log())
 	}
 
+	server.do("SET {k}session 1 EX 60")
+	ahead.await("1", "GET", "{k}session")
 	ahead.do("DEBUG CLOCK-OFFSET 120000")
-	server.do("SET session 1 EX 60")
-	server.await("-2", "TTL", "session")
+	ahead.await("-2", "TTL", "{k}session")
+	ahead.do("SET {k}after 1")
+	server.await("1", "GET", "{k}after") // and so the expiry has arrived
+	server.await("1", "GET", "{k}session")
 	testkit.Eventually(t, "the log to name the clock", func() bool { return strings.Contains(server.server.Log(), "clock") })
-	systemtest.Contains(t, server.server.Log(), "expires keys early and deletes them at all sites", "site=2")
+	systemtest.Contains(t, server.server.Log(), "clients see keys expire early", "site=2")
 	// Doctor reads this count, which follows the log by up to a tick.
 	testkit.Eventually(t, "INFO to count the early frame", func() bool { return server.fact("crdt", "crdt_early_frames_total") > 0 })
 	host, port, _ := net.SplitHostPort(server.server.Addr)
 	report, _ := systemtest.Run(t, "doctor", "--host", host, "--port", port)
-	systemtest.Contains(t, strings.Join(strings.Fields(report), " "), "whose clock is ahead", "expires keys early and deletes them at all sites")
+	systemtest.Contains(t, strings.Join(strings.Fields(report), " "), "whose clock is ahead", "clients see keys expire early")
 }
