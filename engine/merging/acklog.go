@@ -10,7 +10,7 @@ import (
 // entries again. It is only in memory: a site that has seen nothing of a group's log is sent all ranges. Owned by the shard's turn.
 type ackLog struct {
 	// Invariant: a group's steps have each change of its acknowledgements since the first of them.
-	groups map[groupName][]ackStep
+	groups map[groupName]*[]ackStep
 	size   int // at least the steps and ranges of all groups
 }
 
@@ -41,11 +41,18 @@ func (k *key) logAcks(member []byte, p *ledger.Place, ranges []idRange) {
 		k.forgetAcks(member)
 		return
 	}
-	l, name := &k.ackLog, groupName{k.database, string(k.name), string(member)}
-	if l.groups == nil {
-		l.groups = map[groupName][]ackStep{}
+	l, dots := &k.ackLog, make([]ledger.Dot, len(p.Writes))
+	for i := range dots {
+		dots[i] = p.Writes[i].Dot
 	}
-	l.groups[name] = append(l.groups[name], ackStep{slices.Collect(p.Dots), ranges})
+	steps := l.groups[groupName{k.database, string(k.name), string(member)}] // a look-up copies no names
+	if steps == nil {
+		if steps = new([]ackStep); l.groups == nil {
+			l.groups = map[groupName]*[]ackStep{}
+		}
+		l.groups[groupName{k.database, string(k.name), string(member)}] = steps
+	}
+	*steps = append(*steps, ackStep{dots, ranges})
 	if l.size += 1 + len(ranges); l.size > ackLogSizeMax {
 		l.shrink()
 	}
@@ -53,13 +60,13 @@ func (k *key) logAcks(member []byte, p *ledger.Place, ranges []idRange) {
 
 func (l *ackLog) shrink() {
 	l.size = 0
-	for name, steps := range l.groups {
-		steps = slices.Clone(steps[len(steps)/2:])
+	for _, all := range l.groups {
+		steps := slices.Clone((*all)[len(*all)/2:])
 		steps[0].ranges = nil // the first step is never sent
 		for _, step := range steps {
 			l.size += 1 + len(step.ranges)
 		}
-		l.groups[name] = steps
+		*all = steps
 	}
 	if l.size > ackLogSizeMax*3/4 {
 		*l = ackLog{}
@@ -75,8 +82,12 @@ func (k *key) forgetAcks(member []byte) {
 
 // unseenAcks returns ascending ranges that have all acknowledgements which a site has not seen.
 func (k *key) unseenAcks(member []byte, seen ledger.Vector) (ranges []idRange) {
-	for _, step := range slices.Backward(k.ackLog.groups[groupName{k.database, string(k.name), string(member)}]) {
-		if seen != nil && seen.HasAll(step.dots) {
+	steps := k.ackLog.groups[groupName{k.database, string(k.name), string(member)}]
+	if steps == nil || seen == nil {
+		return []idRange{allIDs}
+	}
+	for _, step := range slices.Backward(*steps) {
+		if seen.HasAll(step.dots) {
 			return unite(ranges)
 		}
 		ranges = append(ranges, step.ranges...)

@@ -87,6 +87,14 @@ func TestRestoredSiteSkipsItsOwnAcknowledgedEntries(t *testing.T) {
 	}
 }
 
+func TestAcknowledgementMeetsDeletion(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	w.tells(fourJobs + "1 XREADGROUP GROUP g c STREAMS k >; 1 XACK k g 8-2; sync; 2 XDEL k 5-1; 1 XACK k g 5-1")
+	w.carry(w.sites[0], w.sites[1], allSteps)
+	w.tells("2 XPENDING k g → [2 6-2 7-1 [[hyperkv:late 2]]]")
+	w.finish()
+}
+
 func TestOlderSiteExchangesPositions(t *testing.T) {
 	w := newWorld(t, 1, 2, "k")
 	w.olderLevel, w.sites[0].isOlder = topology.SixthLevel, true

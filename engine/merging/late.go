@@ -11,7 +11,7 @@ import (
 
 // A merge takes in the acknowledgements of a consumer group (acks.go) after the entries have arrived:
 //
-//  1. An entry is acknowledged if it lies in one of the sender's ranges, and the sender has seen the entry.
+//  1. An entry is acknowledged if it lies in one of the sender's ranges, and the sender has seen the entry, or it is deleted.
 //  2. Those entries are no longer pending here, and the group's position moves to the last of them.
 //  3. Each other entry that ends up behind the position without having been delivered here is late. It becomes pending for
 //     object.LateConsumer, from which XREADGROUP delivers it.
@@ -120,7 +120,7 @@ func (m *groupMerge) isAcknowledged(id object.StreamID) bool {
 		return false
 	}
 	m.buffer = datatype.AppendID(append(m.buffer[:0], datatype.TagEntry), id)
-	if m.loadMember(m.buffer, &m.place); !m.place.Within(m.x.Theirs) {
+	if m.loadMember(m.buffer, &m.place); m.place.Adds(m.x.Theirs) {
 		return false
 	}
 	if m.positions != nil && !slices.ContainsFunc(m.positions, func(w ledger.Write) bool { return m.positionProves(w, id) }) {
