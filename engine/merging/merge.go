@@ -16,7 +16,7 @@ type meeting struct {
 	whole, healing, keepsOwn bool
 	// cleared says that this site has removed all members of the key, and the other has not seen that.
 	cleared bool
-	// rescues says that the other site has let the key expire, whose life this one has made longer.
+	// rescues says that the other site has let the key expire, whose life this one has made longer, or whose time has not come here.
 	rescues bool
 	// level is the feature level of the other site, if the keys come whole.
 	level int
@@ -138,14 +138,11 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if was == object.JSON || is == object.JSON {
 		plan = k.planRoot(in, &x, was, is)
 	}
-	var late map[string][][]byte
-	if was == object.Stream && is == object.Stream {
-		late = k.lateEntries(in, &x)
-	}
 	if changed = k.show(&text, was, is, wiped, deadline); is == object.JSON {
 		changed = k.mergeInside(in, x, &plan) || changed
+	} else if is == object.Stream {
+		k.mergeGroups(in, &x)
 	}
-	k.queueLate(late)
 	if was != object.None && deadline != 0 && !k.entry().Exists() && !ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired) {
 		// Sites have emptied it between them. One that has added to it meanwhile must not keep what is lost here.
 		k.head.Deadline.Set(ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
@@ -166,6 +163,7 @@ func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, 
 	if x.keepsOwn {
 		return
 	}
+	k.noteRescue(mine, theirs, x)
 	theirs.Settle(k.partition.horizon.Settled, rule)
 	switch {
 	case !x.whole:
@@ -205,6 +203,10 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 	k.join(nil, mine, theirs, ledger.Longest, x)
 	if k.counts.Conflicts = conflicts; isUnseen {
 		k.keepDeadline(unseen)
+	}
+	if at := deadlineOf(k.entry()); k.isEarlyExpiry(mine, at, x) {
+		mine.Set(ledger.Write{Dot: k.ownDot(nil), Deadline: at})
+		return true
 	}
 	var expiredAt int64
 	for _, w := range mine.Writes {
@@ -277,9 +279,9 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 	k.rescue(c, &c.place, theirs, x)
 }
 
-// rescue writes again what another site has only removed because it did not know of a longer life.
+// rescue writes again what another site has only removed because it did not know of a longer life, or because its clock is ahead.
 func (k *key) rescue(c *change, mine, theirs *ledger.Place, x *meeting) {
-	if (x.rescues || k.rescuesMember(mine, x)) && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
+	if (x.rescues || k.rescuesMember(mine, x) || k.isEarlyExpiry(mine, c.was.Deadline, x)) && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
 		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: c.was.Bytes, Deadline: c.was.Deadline})
 		c.is = c.was
 	}

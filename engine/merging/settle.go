@@ -35,6 +35,7 @@ func (b *Book) Tick(backlogBytes int) {
 func (b *Book) Advance(peers []Peer) {
 	b.countCatchUp()
 	b.followPeers(peers)
+	b.dropAbsentLags()
 	reports, quiet := make([]ledger.Report, len(b.present)), true
 	for _, p := range b.mine {
 		if p.writer.Life() != 0 && b.hasAllOwnChanges(p, peers) {
@@ -81,6 +82,10 @@ func (b *Book) followPeers(peers []Peer) {
 func (b *Book) isOlder(site uint8) bool {
 	named := b.levels.named[site]
 	return named != 0 && named < dotsLevel
+}
+
+func (b *Book) hasOlderPeer() bool {
+	return slices.ContainsFunc(b.levels.peers, func(site int) bool { return b.isOlder(uint8(site)) })
 }
 
 // isStable reports whether the horizon of a partition has nothing left to take in.
