@@ -8,8 +8,10 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/topology"
 	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
 )
 
 // read returns the IDs and the jobs that group g of the stream k delivers to a consumer.
@@ -149,8 +151,8 @@ func TestStuckEntriesAreSentOnce(t *testing.T) {
 	w.tells("settle")
 	for _, s := range w.sites {
 		s.each(func(b *Book) {
-			if p := b.partitionOf([]byte("k")); p != nil && len(b.open(0, []byte("k"), p).notedNames(nil)) != 1040+2 {
-				t.Errorf("site %d has other notes than those of the entries, the group and the last ID", s.number)
+			if p := b.partitionOf([]byte("k")); p != nil && len(b.open(0, []byte("k"), p).notedNames(nil)) != 2 {
+				t.Errorf("site %d has other notes than those of the group and the last ID, beside its pack", s.number)
 			}
 		})
 		if pending := s.ask("XPENDING", "k", "g"); !strings.HasPrefix(pending, "[980 ") {
@@ -201,6 +203,8 @@ func TestMalformedRangesAreRefused(t *testing.T) {
 type jobQueue struct {
 	*world
 	added int
+	// entries are the names of the jobs' members.
+	entries map[string]string
 	// done are the jobs that some site has acknowledged, and acks the dots of those acknowledgements that no restart has lost.
 	done map[string]bool
 	acks map[string][]ledger.Dot
@@ -210,10 +214,9 @@ type jobQueue struct {
 
 // take is read, for jobs of which the site must have seen no acknowledgement.
 func (q *jobQueue) take(s *site, options ...string) (ids, jobs []string) {
-	seen := s.seen("k")
 	ids, jobs = s.read(options...)
 	for _, job := range jobs {
-		if slices.ContainsFunc(q.acks[job], seen.Has) {
+		if slices.ContainsFunc(q.acks[job], s.seenAt("k", q.entries[job]).Has) {
 			q.fail("site %d delivers job %s again", s.number, job)
 		}
 	}
@@ -234,7 +237,11 @@ func (q *jobQueue) noteAck(s *site, jobs ...string) {
 
 func (q *jobQueue) add(s *site) {
 	for range 1 + q.random.IntN(2)*q.random.IntN(8) {
-		s.do("XADD", "k", "*", "job", strconv.Itoa(q.added))
+		var id object.StreamID
+		if _, err := fmt.Sscanf(s.do("XADD", "k", "*", "job", strconv.Itoa(q.added)), "%d-%d", &id.Ms, &id.Seq); err != nil {
+			q.fail("%v", err)
+		}
+		q.entries[strconv.Itoa(q.added)] = string(datatype.AppendID([]byte{datatype.TagEntry}, id))
 		q.added++
 		q.pass(ms)
 	}
@@ -264,7 +271,7 @@ func (q *jobQueue) loseData(s *site) {
 	s.restart([...]int{1, 5, 30, 1 << 20}[q.random.IntN(4)])
 	for job, dots := range q.acks {
 		q.acks[job] = slices.DeleteFunc(dots, func(d ledger.Dot) bool {
-			return !slices.ContainsFunc(q.sites, func(s *site) bool { return s.seen("k").Has(d) })
+			return !slices.ContainsFunc(q.sites, func(s *site) bool { return s.seenAt("k", q.entries[job]).Has(d) })
 		})
 	}
 	s.do("XGROUP", "CREATE", "k", "g", "0", "MKSTREAM") // as workers do when they start
@@ -282,7 +289,7 @@ func TestNoJobIsSkippedOrRepeated(t *testing.T) {
 			w.skew()
 		}
 		w.tells("1 XGROUP CREATE k g $ MKSTREAM; sync")
-		q := jobQueue{world: w, done: map[string]bool{}, acks: map[string][]ledger.Dot{}, stuckPercent: 30 * w.random.IntN(3)}
+		q := jobQueue{world: w, entries: map[string]string{}, done: map[string]bool{}, acks: map[string][]ledger.Dot{}, stuckPercent: 30 * w.random.IntN(3)}
 		workers := w.sites[:1+w.random.IntN(len(w.sites))]
 		step := func() {
 			if w.random.IntN(3) == 0 {

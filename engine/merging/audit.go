@@ -246,7 +246,7 @@ func (k *key) heal(in *keyMessage, x *meeting) (isDone bool) {
 	if x.keepsOwn {
 		return typeOf(k.entry()) == object.JSON || in.root() != nil
 	}
-	if in.showsValue() || !k.entry().Exists() || !k.isWithin(x.Theirs) || !in.within(x.Mine) {
+	if in.showsValue() || x.piece != (piece{}) || !k.entry().Exists() || !k.isWithin(x.Theirs) || !in.within(x.Mine) {
 		return false
 	}
 	k.log.Error("a key that another site lacks is sent to it", "database", k.database, "key", shortName(k.name))

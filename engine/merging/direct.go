@@ -10,7 +10,7 @@ import (
 
 // mergeChange joins a key of a message with changes.
 func (k *key) mergeChange(in *keyMessage, x *meeting) {
-	if k.neverDirect || !k.applyDirectly(in, x) {
+	if k.neverDirect || x.isDivided() || !k.applyDirectly(in, x) {
 		k.merge(in, *x)
 	}
 }

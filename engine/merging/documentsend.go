@@ -20,6 +20,8 @@ type recipient struct {
 	seen ledger.Vector
 	// whole says that the site is sent whole partitions.
 	whole bool
+	// mayBeAhead says that it may have a stream's groups without some entries, which then need the acknowledgements again. See pieces.go.
+	mayBeAhead bool
 	// level is the feature level that it has named.
 	level int
 }

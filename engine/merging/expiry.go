@@ -29,7 +29,7 @@ import (
 // expireBeforeMerge is step 1.
 func (k *key) expireBeforeMerge(x *meeting) {
 	if k.reviewLags(x); k.expireOverdue() {
-		x.Mine = k.seen()
+		x.Mine = k.seenAt([]byte(x.piece.from))
 	}
 }
 

@@ -126,7 +126,7 @@ func (k *key) newCounterBytes(theirs *keyMessage) (bytes int) {
 
 // replacedBytes is about how much of the key a change removes or overwrites, as valueBytes counts it.
 func (k *key) replacedBytes(theirs *keyMessage) (bytes int) {
-	seen := k.seen()
+	seen := k.seenAt(nil)
 	replaces := func(p *ledger.Place) bool { return len(p.Writes) > 0 && !p.Within(seen) }
 	if replaces(&theirs.head.Text) || !seen.HasAll(theirs.head.Clears) {
 		return k.shownBytes()

@@ -94,12 +94,19 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 	if len(names) == 0 {
 		return append(dst, 0)
 	}
+	if k.to.mayBeAhead && names[0][0] == datatype.TagEntry {
+		names = k.withGroups(names)
+	}
 	// How many there are is known in the end, and written as a varint of a fixed length.
 	const countBytes = 5
 	at, n, p := len(dst), 0, &k.place
 	dst = append(dst, make([]byte, countBytes)...)
 	reissued := false
 	for _, name := range names {
+		seen := seen
+		if k.to.mayBeAhead && name[0] == datatype.TagGroup {
+			seen = nil
+		}
 		if k.loadMember(name, p); seen != nil && p.Within(seen) || k.to.cannotRead(name) {
 			continue
 		}

@@ -48,8 +48,8 @@ type Inlet struct {
 
 	message message
 	key     keyMessage
-	// before is what the partition had seen before the message, and beforeOfKey the memory for what a key had that is ahead.
-	before, beforeOfKey ledger.Vector
+	// before is what the partition had seen before the message.
+	before ledger.Vector
 	// unstored is the partition of the last message, until that is stored. One step may have many messages.
 	unstored *partition
 	// checked are those of Check, which needs no turn.
@@ -169,7 +169,7 @@ func (in *Inlet) Check(frame []byte) error {
 		if whole := (wholeRanges{m.partition, m.ranges}); m.kind == kindWhole && in.book.mayReadDisk() && r.Err() == nil && !slices.Contains(in.checked.whole, whole) {
 			in.checked.whole = append(in.checked.whole, whole)
 		}
-		if m.ranges != ledger.AllRanges && r.Err() == nil {
+		if !m.ranges.IsAll() && r.Err() == nil {
 			if err := in.book.engine.CheckLevel(dotsLevel); err != nil {
 				return fmt.Errorf("a partition in steps: %w", err)
 			}
@@ -246,11 +246,11 @@ func (in *Inlet) takeUnit(r *ledger.Reader, token uint64, millis *int64) (err er
 		case kindDigest, kindFullDigest:
 			in.digests[p.number] = peerDigest{seen: slices.Clone(m.seen), sum: m.sum, isFull: m.kind == kindFullDigest}
 		}
-		hasAll := err == nil && m.hasKeys() && m.ranges.To == ledger.RangeCount && !in.skips(p)
+		hasAll := err == nil && m.hasKeys() && m.ranges.To.Range == ledger.RangeCount && !in.skips(p)
 		if hasAll && p.writer.Life() != 0 && !slices.Contains(p.passedBy, in.site) {
 			p.passedBy = append(p.passedBy, in.site)
 		}
-		if hasAll || err == nil && m.kind != kindOffer && m.ranges == ledger.AllRanges && p.seen.Covers(m.seen) {
+		if hasAll || err == nil && m.kind != kindOffer && m.ranges.IsAll() && p.seen.Covers(m.seen) {
 			b.noteCopy(in.site, p)
 			in.lagging.Remove(p.number)
 		}
@@ -289,7 +289,7 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 	x := meeting{Meeting: in.meet(p)}
 	for in.next(r) {
 		k := in.book.openHashed(in.key.database, in.key.key, in.key.hash, p)
-		if x.Mine = in.seenBefore(k); k.isCache {
+		if in.meetKey(k, &x); k.isCache {
 			in.mergeInCache(k, &x)
 		} else {
 			k.mergeChange(&in.key, &x)
@@ -325,15 +325,6 @@ func (in *Inlet) next(r *ledger.Reader) bool {
 func (in *Inlet) meet(p *partition) ledger.Meeting {
 	in.before = append(in.before[:0], p.seen...)
 	return ledger.Meeting{Mine: in.before, Theirs: in.message.seen}
-}
-
-// seenBefore is what a key had seen before the message, borrowed until the next key.
-func (in *Inlet) seenBefore(k *key) ledger.Vector {
-	if len(k.partition.ahead) == 0 {
-		return in.before
-	}
-	in.beforeOfKey = k.partition.seenOf(in.beforeOfKey[:0], in.before, k.reader.FirstHash)
-	return in.beforeOfKey
 }
 
 // hear takes in what the message says of the other site.

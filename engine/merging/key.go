@@ -45,6 +45,8 @@ type key struct {
 	headLoaded bool
 	// packedHead is the head as it lies in its pack, nil if it does not.
 	packedHead []byte
+	// piece limits notedNames and shownNames.
+	piece piece
 	// recorded is what a command has done to the key, nil unless that is being recorded.
 	recorded  *note
 	own       ledger.Dot   // see dot
@@ -72,7 +74,7 @@ func (b *Book) open(database int, name []byte, p *partition) *key {
 func (b *Book) openHashed(database int, name []byte, hash uint64, p *partition) *key {
 	k := &b.key
 	k.database, k.name, k.partition, k.args[1] = database, name, p, name
-	k.headLoaded, k.packedHead, k.recorded, k.own, k.kept = false, nil, nil, ledger.Settled, k.kept[:0]
+	k.headLoaded, k.packedHead, k.recorded, k.piece, k.own, k.kept = false, nil, nil, piece{}, ledger.Settled, k.kept[:0]
 	if cap(k.kept)+cap(k.buffer) > 4*keptBytes || cap(k.changes) > batchMembers {
 		k.kept, k.buffer, k.changes, k.differing, k.command = nil, nil, nil, nil, nil
 	}
@@ -136,6 +138,11 @@ func (k *key) collection(database int, t object.Type) *shard.Collection {
 		return db.OpenEntry(k.name, e)
 	}
 	return nil
+}
+
+// length is how many members the key's collection has, which is in memory.
+func (k *key) length(e keyspace.Entry) int {
+	return e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now)
 }
 
 // put stores a string of the ledger.
@@ -304,20 +311,34 @@ func (k *key) dropMembers(names ...[]byte) {
 	}
 }
 
-// notedNames appends those of the members that the ledger has.
-func (k *key) notedNames(names [][]byte) [][]byte {
+// eachNoted visits the names of the members that have notes, which are borrowed. visit must not read or change any key.
+func (k *key) eachNoted(visit func(name []byte)) {
 	if h, ok := k.members(); ok {
 		h.Each(func(name, _ object.Element, _ int64) bool {
-			names = append(names, k.keepElement(name))
+			k.buffer = name.Append(k.buffer[:0])
+			visit(k.buffer)
 			return true
 		})
 	}
+}
+
+// notedNames appends those names.
+func (k *key) notedNames(names [][]byte) [][]byte {
+	k.eachNoted(func(name []byte) {
+		if k.piece.has(name) {
+			names = append(names, k.keep(name))
+		}
+	})
 	return names
 }
 
 // shownNames appends those of the members that the data has.
 func (k *key) shownNames(names [][]byte) [][]byte {
-	k.eachShown(func(name []byte, _ ledger.Value) { names = append(names, k.keep(name)) })
+	k.eachShown(func(name []byte, _ ledger.Value) {
+		if k.piece.has(name) {
+			names = append(names, k.keep(name))
+		}
+	})
 	return names
 }
 

@@ -47,7 +47,7 @@ func (k *key) mergeGroups(in *keyMessage, x *meeting) {
 	var members [][]byte
 	s.EachGroup(func(g *object.StreamGroup) bool {
 		member := k.nameOf(datatype.TagGroup, object.ElementOf(g.Name()))
-		if _, changes := slices.BinarySearchFunc(k.changes, member, compareChange); changes || len(arrivals) > 0 && !g.LastID().Less(arrivals[0]) {
+		if _, changes := slices.BinarySearchFunc(k.changes, member, compareChange); changes || in.member(member) != nil || len(arrivals) > 0 && !g.LastID().Less(arrivals[0]) {
 			members = append(members, member)
 		}
 		return true
@@ -57,6 +57,8 @@ func (k *key) mergeGroups(in *keyMessage, x *meeting) {
 		at, changes := slices.BinarySearchFunc(k.changes, member, compareChange)
 		if changes {
 			m.hear(&k.changes[at], in.member(member))
+		} else if theirs := in.member(member); theirs != nil {
+			m.overhear(theirs)
 		}
 		if m.apply(arrivals); changes {
 			m.log(&k.changes[at].place)
@@ -79,6 +81,15 @@ func (m *groupMerge) hear(c *change, theirs *member) {
 		m.acks = []idRange{{to: datatype.IDOf(ledger.Greatest(m.positions).Bytes)}}
 	}
 	m.used = make([]bool, len(m.acks))
+}
+
+// overhear takes in the ranges of a group that this site has seen. They are repeated for entries that arrive after it: see pieces.go.
+func (m *groupMerge) overhear(theirs *member) {
+	if m.loadMember(m.member, &m.place); theirs.content != nil && !hasUnseenRewind(&m.place, m.x.Theirs) {
+		m.acks, _ = readRanges(theirs.content)
+		m.used = make([]bool, len(m.acks))
+		m.forgetAcks(m.member)
+	}
 }
 
 func (m *groupMerge) apply(arrivals []object.StreamID) {
@@ -120,6 +131,9 @@ func (m *groupMerge) isAcknowledged(id object.StreamID) bool {
 		return false
 	}
 	m.buffer = datatype.AppendID(append(m.buffer[:0], datatype.TagEntry), id)
+	if !m.x.piece.has(m.buffer) {
+		return false
+	}
 	if m.loadMember(m.buffer, &m.place); m.place.Adds(m.x.Theirs) {
 		return false
 	}
@@ -145,7 +159,7 @@ func (m *groupMerge) mayPass(id object.StreamID) bool {
 
 // log tells the ackLog of the merge. The place is the joined one.
 func (m *groupMerge) log(p *ledger.Place) {
-	if m.isNew || m.isRewound || m.own != ledger.Settled { // a rescue is for a site that has lost the group
+	if m.isNew || m.isRewound || m.x.isDivided() || m.own != ledger.Settled { // a rescue is for a site that has lost the group
 		m.forgetAcks(m.member)
 		return
 	}

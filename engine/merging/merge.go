@@ -20,6 +20,9 @@ type meeting struct {
 	rescues bool
 	// level is the feature level of the other site, if the keys come whole.
 	level int
+	// piece is the members that the message speaks for. varies says that this site's members have seen different dots. See pieces.go.
+	piece  piece
+	varies bool
 	// rejoin is zero unless the partition is taken whole.
 	rejoin
 }
@@ -46,6 +49,7 @@ func (k *key) mergeWhole(in *keyMessage, x meeting) {
 	h := k.loadHead()
 	lacks := in.key == nil
 	switch {
+	case !x.piece.hasHead():
 	case levelOf(typeOf(k.shallowEntry())) > x.level && !in.showsValue():
 		x.whole = false // the other site lacks the value because it was never sent it
 	case x.healing && k.heal(in, &x):
@@ -74,7 +78,7 @@ func shortName(key []byte) string { return string(key[:min(len(key), 128)]) }
 // merge joins what another site has of the key, and says whether the data has changed.
 func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if !x.whole {
-		if in.within(x.Mine) {
+		if !x.isDivided() && in.within(x.Mine) {
 			return false
 		}
 		k.expireBeforeMerge(&x)
@@ -84,10 +88,13 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	}
 	e := k.entry()
 	was, deadline := typeOf(e), deadlineOf(e)
-	cleared := in.all && !x.Mine.HasAll(in.head.Clears)
+	cleared := in.all && (x.isDivided() || !x.Mine.HasAll(in.head.Clears))
 	k.changes = k.changes[:0]
 	text := change{}
-	if x.whole || was <= object.String || !in.head.Within(x.Mine) {
+	if !x.piece.hasHead() {
+		text.was = k.fillText()
+		text.is, x.cleared, x.rescues = text.was, !x.Theirs.HasAll(k.head.Clears), k.rescuesKey(&x)
+	} else if x.whole || was <= object.String || !in.head.Within(x.Mine) {
 		text.was = k.fillText()
 		x.cleared = !x.Theirs.HasAll(k.head.Clears)
 		x.rescues = k.mergeDeadline(in, &x)
@@ -98,27 +105,30 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		if i%membersAhead == 0 {
 			k.prefetchMembers(in.members[i:min(i+membersAhead, len(in.members))])
 		}
-		if m := &in.members[i]; (x.whole || cleared || !m.place.Within(x.Mine)) && !isInner(m.name) {
+		if m := &in.members[i]; (x.whole || cleared || !m.place.Within(k.seenBy(m.name, &x))) && !isInner(m.name) && x.piece.has(m.name) {
 			k.mergeMember(k.change(m.name), &m.place, &x)
 		}
 	}
 	// Those that it does not have are gone, unless it has not seen them.
-	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON || in.keepsAny(x.Mine))
+	isPiece := x.piece != piece{}
+	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON || isPiece || x.varies && len(in.members) > 0 || in.keepsAny(x.Mine))
 	if cleared && !complete && k.hasOnlyClearedNotes(x.Theirs) {
 		k.drop(membersTable)
 	} else if x.whole || cleared {
 		var none ledger.Place
+		k.piece = x.piece
 		k.extend(complete, func(c *change) { k.mergeMember(c, &none, &x) })
+		k.piece = piece{}
 	}
 	wiped := cleared && !complete
-	if wiped {
+	if complete = complete && (!isPiece || was <= object.String); wiped {
 		k.dropPack()
 	}
 	if complete || wiped {
 		k.keepLateGroups(&text)
 	}
 	is := k.decide(&text, was, complete || wiped)
-	if k.headLoaded && !k.head.Deadline.IsZero() || x.whole {
+	if k.headLoaded && !k.head.Deadline.IsZero() || x.whole && x.piece.hasHead() {
 		deadline = ledger.Longest(k.head.Deadline.Writes).Deadline
 	}
 	for i := range k.changes {
@@ -143,7 +153,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	} else if is == object.Stream {
 		k.mergeGroups(in, &x)
 	}
-	if was != object.None && deadline != 0 && !k.entry().Exists() && !ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired) {
+	if was != object.None && deadline != 0 && x.piece.to == "" && !k.entry().Exists() && !ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired) {
 		// Sites have emptied it between them. One that has added to it meanwhile must not keep what is lost here.
 		k.head.Deadline.Set(ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
 		k.storeHead()
@@ -208,6 +218,12 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 		mine.Set(ledger.Write{Dot: k.ownDot(nil), Deadline: at})
 		return true
 	}
+	return k.rescuesKey(x)
+}
+
+// rescuesKey reports whether the joined deadline has a new expiry, and a longer life that this site has given the key.
+func (k *key) rescuesKey(x *meeting) bool {
+	mine := &k.head.Deadline
 	var expiredAt int64
 	for _, w := range mine.Writes {
 		if w.State == ledger.Expired && !x.Mine.Has(w.Dot) {
@@ -252,6 +268,10 @@ func (k *key) change(name []byte) *change {
 }
 
 func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
+	if x.varies {
+		own := *x
+		own.Mine, x = k.seenBy(c.name, x), &own
+	}
 	if x.isApart && theirs.IsZero() && k.isRetimedUnseen(&c.place, x.Theirs) { // see outlivesRemoval
 		return
 	}

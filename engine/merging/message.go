@@ -32,7 +32,7 @@ import (
 //	report    seen │ closed │ floor
 //	ahead     the same, and the dots that only some ranges have seen
 //	want      nothing more: send it whole
-//	in steps  the same, and how many ranges a step may have
+//	in steps  the same, and twice how many ranges a step may have, plus 1 if keys are not to be divided
 //
 // A site below dotsLevel is sent widened vectors, and none with stable dots.
 const (
@@ -95,9 +95,9 @@ type message struct {
 func (m *message) read(r *ledger.Reader) {
 	var ahead ledger.Vector
 	if m.kind, m.ranges = r.Byte(), ledger.AllRanges; m.kind == kindRanges {
-		m.ranges, ahead = ledger.Ranges{From: r.Number(ledger.RangeCount), To: r.Number(ledger.RangeCount)}, r.Vector(nil)
+		m.ranges, ahead = ledger.Ranges{From: r.Bound(), To: r.Bound()}, r.Vector(nil)
 		m.kind = r.Byte()
-		r.Require(m.ranges.From < m.ranges.To && m.hasKeys())
+		r.Require(m.ranges.From.Compare(m.ranges.To) < 0 && m.hasKeys())
 	}
 	m.partition, m.common = r.Number(slot.Partitions-1), r.Vector(m.common)
 	if m.seen = m.common; len(ahead) > 0 {
@@ -193,8 +193,7 @@ func (m *keyMessage) check(of *message, databases int) error {
 	if m.database >= databases {
 		return fmt.Errorf("it has a key in database %d, and there are %d here (databases)", m.database, databases)
 	}
-	keyRange := ledger.RangeOf(m.hash)
-	ok := slot.PartitionOf(m.key) == of.partition && of.ranges.From <= keyRange && keyRange < of.ranges.To && m.within(of.seen) && len(m.head.Deadline.Runs) == 0 &&
+	ok := slot.PartitionOf(m.key) == of.partition && (of.ranges.IsAll() && m.within(of.seen) || m.fitsRanges(of)) && len(m.head.Deadline.Runs) == 0 &&
 		!ledger.Any(m.head.Text.Writes, ledger.Shown) && !ledger.Any(m.head.Text.Writes, ledger.Expired)
 	for _, w := range m.head.Deadline.Writes {
 		ok = ok && w.Deadline != 1 // which has come even for a merge, and is none that a key can have

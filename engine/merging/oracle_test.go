@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
 )
 
 // An oracle keeps all that was ever done, and finds what a site must show from the definitions alone: a write or an
@@ -28,10 +30,39 @@ func newOracle(w *world) *oracle {
 
 type deed struct {
 	dot    ledger.Dot
-	saw    ledger.Vector
+	saw    sight
 	member string // "*" for all
 	what   byte   // =, + or -
 	number int
+}
+
+// A sight is what a site has seen of the members of one key, which differs while the key arrives in pieces. "" stands for all others.
+type sight map[string]ledger.Vector
+
+func (v sight) has(member string, d ledger.Dot) bool {
+	if _, isNamed := v[member]; !isNamed {
+		member = ""
+	}
+	return v[member].Has(d)
+}
+
+func (s *site) sight(key string) sight {
+	v := sight{"": s.seen(key)}
+	if t, ok := map[string]object.Type{"{cell}set": object.Set, "hash": object.Hash, "zset": object.ZSet}[key]; ok {
+		for _, member := range []string{"a", "b"} {
+			v[member] = s.seenAt(key, string(datatype.Of(t).Members.Kinds[0].Tag)+member)
+		}
+	}
+	return v
+}
+
+// hasPiecesOfList says that the oracle, which knows no positions, cannot tell what the site has seen of the list.
+func (s *site) hasPiecesOfList() (has bool) {
+	s.each(func(b *Book) {
+		p := b.partitionOf([]byte("list"))
+		has = has || p != nil && len(p.ahead) > 0
+	})
+	return has
 }
 
 // Each key has one type.
@@ -39,15 +70,18 @@ var oracleKeys = []string{"cell", "{cell}set", "hash", "zset", "list"}
 
 // do runs a command, and notes deeds if it has changed anything.
 func (o *oracle) do(s *site, words []string, deeds func(reply string) []deed, keys ...string) {
-	before := map[string]ledger.Vector{}
+	if slices.Contains(keys, "list") && s.hasPiecesOfList() {
+		return
+	}
+	before := map[string]sight{}
 	there := map[string]bool{}
 	for _, key := range keys {
-		before[key], there[key] = s.seen(key), s.ask("EXISTS", key) == "1"
+		before[key], there[key] = s.sight(key), s.ask("EXISTS", key) == "1"
 	}
 	reply := s.do(words...)
 	for _, key := range keys {
 		for _, span := range s.seen(key) {
-			if dot := span.Last; !before[key].Has(dot) && (len(keys) == 1 || there[key]) {
+			if dot := span.Last; !before[key].has("", dot) && (len(keys) == 1 || there[key]) {
 				for _, d := range deeds(reply) {
 					d.dot, d.saw = dot, before[key]
 					o.deeds[key] = append(o.deeds[key], d)
@@ -107,15 +141,15 @@ func (o *oracle) work(serial int) {
 }
 
 // expect is the number of each member of a key, at a site that has seen a vector.
-func (o *oracle) expect(key string, seen ledger.Vector) map[string]int {
-	deeds := slices.DeleteFunc(slices.Clone(o.deeds[key]), func(d deed) bool { return !seen.Has(d.dot) })
+func (o *oracle) expect(key string, seen sight) map[string]int {
+	deeds := o.deeds[key]
 	written, added := map[string]deed{}, map[string]int{}
 	for _, d := range deeds {
 		replaced := slices.ContainsFunc(deeds, func(later deed) bool {
-			return later.what != '+' && (later.member == d.member || later.member == "*") && later.saw.Has(d.dot)
+			return later.what != '+' && (later.member == d.member || later.member == "*") && seen.has(d.member, later.dot) && later.saw.has(d.member, d.dot)
 		})
 		switch {
-		case replaced || d.what == '-':
+		case replaced || d.what == '-' || !seen.has(d.member, d.dot):
 		case d.what == '+':
 			added[d.member] += d.number
 		case d.dot.Later(written[d.member].dot):
@@ -158,7 +192,7 @@ func (o *oracle) check(s *site) {
 		default:
 			read(1, "SMEMBERS", key)
 		}
-		if want := o.expect(key, s.seen(key)); !maps.Equal(got, want) {
+		if want := o.expect(key, s.sight(key)); (key != "list" || !s.hasPiecesOfList()) && !maps.Equal(got, want) {
 			o.fail("site %d shows %v of %s, and not %v", s.number, got, key, want)
 		}
 	}

@@ -3,6 +3,7 @@ package merging
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 	"slices"
 
 	"hyperkv/internal/slot"
@@ -69,8 +70,9 @@ type peer struct {
 	// risen and digests are as far as the partition had counted when its horizon and its digest were sent.
 	risen, digests uint64
 	// merges is the same for when its roll was last empty: what a roll has to be sent holds until a merge.
-	merges uint64
-	offer  bool
+	merges  uint64
+	offer   bool
+	isAhead bool // by its last report
 	// wanted says that it has asked for all of it, and searched that the roll has all.
 	wanted, searched bool
 	inWave           bool // it counts for Outlet.wave
@@ -189,8 +191,8 @@ func (o *Outlet) Hear(frame []byte) error {
 			break
 		}
 		if kind == kindWant || kind == kindWantInSteps {
-			if to.wanted, to.searched, to.step, to.rangesMax = true, false, (ledger.Ranges{}), 0; kind == kindWantInSteps {
-				to.rangesMax = r.Number(ledger.RangeCount)
+			if to.wanted, to.searched, to.step, to.wish = true, false, (ledger.Ranges{}), 0; kind == kindWantInSteps {
+				to.wish = wish(r.Number(math.MaxUint16))
 			}
 			o.leaveWave(to)
 			o.asked.waiting.Add(number)
@@ -207,7 +209,7 @@ func (o *Outlet) Hear(frame []byte) error {
 			report = p.report(o.site)
 		}
 		report.Seen, report.Closed, to.floor = r.Vector(report.Seen), r.Vector(report.Closed), r.Vector(to.floor)
-		if report.Ahead = nil; kind == kindReportAhead {
+		if report.Ahead, to.isAhead = nil, kind == kindReportAhead; to.isAhead {
 			report.Ahead = r.Vector(nil)
 		}
 		if r.Err() != nil {
@@ -299,7 +301,7 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		} else {
 			frame = o.say(frame, p, to)
 		}
-		isFull = len(frame)-empty >= frameBytes || to.step.From > 0
+		isFull = len(frame)-empty >= frameBytes || !to.step.From.IsZero()
 	}
 	o.book.trimScratch()
 	o.sorted = max(o.sorted-done, o.fetched, 0)
@@ -407,10 +409,11 @@ func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
 // appendKeys appends what a peer lacks of the keys in some ranges of the roll, or all of those keys if it is sent the partition whole.
 func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer, ranges ledger.Ranges) []byte {
 	seen, fresh := to.skipped(), to.merges == p.merges
-	if ranges == ledger.AllRanges {
+	if ranges.IsAll() {
 		to.merges = p.merges
 	}
-	o.book.key.to = recipient{seen: seen, whole: to.searched, level: o.level}
+	mayBeAhead := !ranges.IsAll() || to.isAhead
+	o.book.key.to = recipient{seen: seen, whole: to.searched, mayBeAhead: mayBeAhead, level: o.level}
 	taken := o.changed.take(o.refs, p.number, ranges, seen)
 	if o.refs = taken.refs; cap(o.refs) > batchMembers {
 		o.refs = nil
@@ -420,9 +423,11 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer, ranges ledger.Ra
 		names = taken.nextKey(names[:0])
 		switch first := &names[0]; {
 		case o.leftOut != nil && o.leftOut.has(o.book.open(first.database, first.key, p)):
+		case pieceOf(&ranges, first.database, first.key) != piece{}:
+			dst = o.book.open(first.database, first.key, p).appendPiece(dst, pieceOf(&ranges, first.database, first.key), names)
 		case to.searched:
 			dst = o.book.open(first.database, first.key, p).appendWhole(dst)
-		case fresh && !slices.ContainsFunc(names, func(n named) bool { return len(n.sent) == 0 || o.book.key.to.cannotRead(n.member) }):
+		case fresh && !mayBeAhead && !slices.ContainsFunc(names, func(n named) bool { return len(n.sent) == 0 || o.book.key.to.cannotRead(n.member) }):
 			dst = appendSent(dst, names)
 		default:
 			dst = o.book.open(first.database, first.key, p).appendNews(dst, names, seen)

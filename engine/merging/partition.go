@@ -7,7 +7,6 @@ import (
 	"sync"
 
 	"hyperkv/internal/slot"
-	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 )
 
@@ -42,7 +41,7 @@ type partition struct {
 	merges               uint64 // messages that have changed it, and removals of unsent keys
 	// awaited is the inlet that has asked for all of it, if one has. The ranges below awaitedFrom have arrived.
 	awaited     *Inlet
-	awaitedFrom int
+	awaitedFrom ledger.Bound
 	digest      digest
 	audited     runningSum
 	// repair paces the search for copies of unreadable keys, and repairs counts its attempts.
@@ -184,7 +183,7 @@ func (b *Book) recall() error {
 		for d := range n.dots {
 			switch {
 			case d.Site() != b.site || p.seen.Has(d):
-			case len(p.ahead) > 0 && p.seenOf(nil, nil, shard.Hash(n.key)).Has(d): // a peer has brought it back
+			case len(p.ahead) > 0 && p.aheadOf(n.database, n.key, n.member).Has(d): // a peer has brought it back
 			case d.Writer() == p.writer:
 				p.seen.Add(ledger.Span{After: p.spanAfter, Last: d})
 			default:

@@ -339,7 +339,7 @@ func (k *key) announce(member []byte, dot ledger.Dot, sent []byte, own bool) {
 	for _, o := range k.outlets {
 		o.note(k.partition.number, &n, k.reader.FirstHash, own)
 	}
-	if in := k.partition.awaited; in != nil && !in.missed.waiting.Has(k.partition.number) && ledger.RangeOf(k.reader.FirstHash) >= k.partition.awaitedFrom {
+	if in := k.partition.awaited; in != nil && !in.missed.waiting.Has(k.partition.number) && boundOf(k.database, k.name, nil).Compare(k.partition.awaitedFrom) >= 0 {
 		in.keys.add(k.partition.number, named{database: k.database, key: k.name})
 	}
 }

@@ -15,8 +15,9 @@ import (
 // A roll is names by partition, some of which may be there twice.
 type roll struct {
 	// blocks are made when they are needed. With many shards there are many links, and each has few partitions.
-	blocks [slot.Partitions / rollBlock]*[rollBlock]nameList
-	bytes  int
+	blocks   [slot.Partitions / rollBlock]*[rollBlock]nameList
+	bytes    int
+	position []byte // scratch of has
 }
 
 const rollBlock = 32
@@ -46,7 +47,7 @@ const unsplitBytesMax = 256 << 10
 // lists returns the lists that have the names of some ranges: one for each range if splits is set.
 func (r *roll) lists(partition int, ranges ledger.Ranges, splits bool) []nameList {
 	l := r.list(partition)
-	if l.byRange == nil && !splits && ranges == ledger.AllRanges {
+	if l.byRange == nil && !splits && ranges.IsAll() {
 		return r.blocks[partition/rollBlock][partition%rollBlock:][:1]
 	}
 	if l.byRange == nil {
@@ -56,15 +57,24 @@ func (r *roll) lists(partition int, ranges ledger.Ranges, splits bool) []nameLis
 			r.add(partition, readNamed(&in))
 		}
 	}
-	return l.byRange[ranges.From:ranges.To]
+	return l.byRange[ranges.From.Range : ranges.To.Range+min(len(ranges.To.Within), 1)]
+}
+
+// has reports whether a name in one of those lists lies between the bounds.
+func (r *roll) has(ranges *ledger.Ranges, list int, n *named) bool {
+	if keyRange := ranges.From.Range + list; keyRange == ranges.To.Range || list == 0 && ranges.From.Within != "" {
+		r.position = appendPosition(r.position[:0], n.database, n.key, n.member)
+		return ranges.Has(keyRange, r.position)
+	}
+	return true
 }
 
 // each yields the names of some ranges. None may be added meanwhile.
 func (r *roll) each(partition int, ranges ledger.Ranges) iter.Seq[named] {
 	return func(yield func(named) bool) {
-		for _, l := range r.lists(partition, ranges, false) {
+		for i, l := range r.lists(partition, ranges, false) {
 			for in := (ledger.Reader{Bytes: l.names}); in.More(); {
-				if !yield(readNamed(&in)) {
+				if n := readNamed(&in); r.has(&ranges, i, &n) && !yield(n) {
 					return
 				}
 			}
@@ -133,11 +143,15 @@ func (r *roll) set(l *nameList, names []byte) {
 	l.names, l.lastBytes = names, 0
 }
 
-// remove removes the names of some ranges.
+// remove removes the names of some ranges. Their bytes stay as they are until a name is added.
 func (r *roll) remove(partition int, ranges ledger.Ranges) {
 	lists := r.lists(partition, ranges, false)
 	for i := range lists {
-		r.set(&lists[i], lists[i].names[:0])
+		kept := lists[i].names[:0]
+		if i == 0 && ranges.From.Within != "" || ranges.From.Range+i == ranges.To.Range {
+			kept = appendNames(make([]byte, 0, len(lists[i].names)), lists[i].names, func(n *named) bool { return !r.has(&ranges, i, n) })
+		}
+		r.set(&lists[i], kept)
 	}
 	r.joinIfEmpty(partition)
 }
@@ -152,16 +166,21 @@ func (r *roll) joinIfEmpty(partition int) {
 func (r *roll) prune(partition int, seen ledger.Vector) {
 	lists := r.lists(partition, ledger.AllRanges, false)
 	for i := range lists {
-		kept := lists[i].names[:0]
-		for in := (ledger.Reader{Bytes: lists[i].names}); in.More(); {
-			from := in.Bytes
-			if !seen.Has(readNamed(&in).dot) {
-				kept = append(kept, from[:len(from)-len(in.Bytes)]...)
-			}
-		}
-		r.set(&lists[i], kept)
+		r.set(&lists[i], appendNames(lists[i].names[:0], lists[i].names, func(n *named) bool { return !seen.Has(n.dot) }))
 	}
 	r.joinIfEmpty(partition)
+}
+
+// appendNames appends some of the names in a list.
+func appendNames(dst, names []byte, keeps func(*named) bool) []byte {
+	var n named
+	for in := (ledger.Reader{Bytes: names}); in.More(); {
+		from := in.Bytes
+		if n = readNamed(&in); keeps(&n) {
+			dst = append(dst, from[:len(from)-len(in.Bytes)]...)
+		}
+	}
+	return dst
 }
 
 func compareNamed(a, b named) int {

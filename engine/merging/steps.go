@@ -1,6 +1,7 @@
 package merging
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -23,20 +24,27 @@ import (
 // relays what it has. If the writer has lost the rest, it claims all its dots once it has those parts (hasAllOwnChanges). If it is gone
 // for good, the ranges stay ahead, because nobody knows what it had.
 //
-// A site below dotsLevel knows no ranges: it is sent any load at once, and nothing while ranges are ahead. One key is never divided.
+// A site below dotsLevel knows no ranges: it is sent any load at once, and nothing while ranges are ahead. pieces.go divides a large key.
 
 // A pass is the progress of an outlet through the ranges of one partition. The zero value has not begun.
 type pass struct {
-	// step has the ranges of the next step. Its To is 0 until that is planned.
+	// step has the ranges of the next step. Its To is zero until that is planned.
 	step ledger.Ranges
-	// rangesMax is how many ranges the receiver takes in one step, 0 for any number.
-	rangesMax int
+	wish wish
 	// began is the vector of the first step, and beganTick its time.
 	began     ledger.Vector
 	beganTick int
 	// relays says that a pass is due for the sake of ranges that are ahead.
 	relays bool
 }
+
+// A wish is what a site has asked of the steps of a whole partition: see kindWantInSteps.
+type wish uint16
+
+const wishUndivided wish = 1
+
+// rangesMax is how many ranges a step may have, 0 for any number.
+func (w wish) rangesMax() int { return int(w >> 1) }
 
 const (
 	// atomicNamesMax is how many keys and members are as heavy as accounts.AtomicMessage, however short they are.
@@ -45,7 +53,7 @@ const (
 	stepParts = 8
 )
 
-// atomicLoad is the greatest load that is sent as one message, beside one key of any size.
+// atomicLoad is the greatest load that is sent as one message, beside one key.
 func (b *Book) atomicLoad() int {
 	if b.atomicBytes > 0 {
 		return b.atomicBytes
@@ -60,46 +68,58 @@ func (o *Outlet) plan(number int) {
 		to.step = ledger.Ranges{}
 		return
 	}
-	if to.step.To == 0 {
-		to.step.To = ledger.RangeCount
+	if to.step.To.IsZero() {
+		to.step.To = ledger.End
 	}
 	if o.level < dotsLevel {
 		return
 	}
-	if to.rangesMax > 0 {
-		to.step.To = min(to.step.To, to.step.From+to.rangesMax)
+	if most := to.wish.rangesMax(); most > 0 {
+		to.step.To = earlier(to.step.To, ledger.Bound{Range: to.step.From.Range + most})
 	}
-	if bound := o.book.atomicLoad(); to.step != ledger.AllRanges || o.mayExceed(number, bound) {
+	if bound := o.book.atomicLoad(); !to.step.IsAll() || o.mayExceed(number, bound) {
 		to.step.To = o.endOfStep(number, bound)
 	}
 }
 
-// mayExceed is a quick test, which counts a name as often as it is on the roll.
+// mayExceed is a quick test whether a load has more than one step, which counts a name as often as it is on the roll.
 func (o *Outlet) mayExceed(number, bound int) bool {
 	load := 0
 	for n := range o.changed.each(number, ledger.AllRanges) {
-		if load += o.loadOf(number, bound, n, 1); load > bound {
+		if load += o.loadOf(number, bound, n, 1); load > bound/stepParts {
 			return true
 		}
 	}
 	return false
 }
 
+func earlier(a, b ledger.Bound) ledger.Bound {
+	if a.Compare(b) < 0 {
+		return a
+	}
+	return b
+}
+
 // endOfStep returns where the planned ranges are to end.
-func (o *Outlet) endOfStep(number, bound int) int {
+func (o *Outlet) endOfStep(number, bound int) ledger.Bound {
 	to := o.peers[number]
-	load, largest, end := 0, 0, 0
-	for at := to.step.From; at < to.step.To; at++ {
-		names := o.changed.peek(o.refs, number, ledger.Ranges{From: at, To: at + 1}, to.skipped())
+	var end ledger.Bound
+	load, largest := 0, 0
+	for r := (ledger.Ranges{To: to.step.From}); r.To != to.step.To; {
+		r = ledger.Ranges{From: r.To, To: earlier(to.step.To, ledger.Bound{Range: r.To.Range + 1})}
+		if inKey, isDivided := o.endOfPiece(number, r); isDivided {
+			return cmp.Or(end, inKey)
+		}
+		names := o.changed.peek(o.refs, number, r, to.skipped())
 		for o.refs = names.refs; len(names.refs) > 0; {
 			first, count := names.name(names.refs[0]), names.countOfKey()
 			ofKey := o.loadOf(number, bound, first, count)
 			load, largest, names.refs = load+ofKey, max(largest, ofKey), names.refs[count:]
 		}
-		if end == 0 && load > bound/stepParts {
-			end = at + 1
+		if end.IsZero() && load > bound/stepParts {
+			end = r.To
 		}
-		if end > 0 && (to.step != ledger.AllRanges || load-largest > bound) {
+		if !end.IsZero() && (!to.step.IsAll() || load-largest > bound) {
 			return end
 		}
 	}
@@ -123,7 +143,7 @@ func (o *Outlet) loadOf(number, bound int, first named, count int) int {
 	case shard.OnDisk(e): // it is loaded, but only its changes are sent
 		return load + min(shard.WholeBytes(e), bound/stepParts)
 	}
-	members := max(e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now), 1)
+	members := max(k.length(e), 1)
 	if whole {
 		return load + e.ValueBytes() + members*perName
 	}
@@ -134,13 +154,13 @@ func (o *Outlet) loadOf(number, bound int, first named, count int) int {
 func (o *Outlet) sayStep(dst []byte, kind byte, p *partition, to *peer) []byte {
 	step := to.step
 	o.expireBeforeSending(p, step)
-	if step.From == 0 {
+	if step.From.IsZero() {
 		to.began, to.beganTick = append(to.began[:0], p.seen...), o.book.ticks
 	}
-	for r := (ledger.Ranges{To: step.From}); r.To < step.To; {
+	for r := (ledger.Ranges{To: step.From}); r.To != step.To; {
 		var ahead ledger.Vector
-		if r, ahead = o.nextRanges(p, ledger.Ranges{From: r.To, To: step.To}); r != ledger.AllRanges {
-			dst = ahead.Append(binary.AppendUvarint(binary.AppendUvarint(append(dst, kindRanges), uint64(r.From)), uint64(r.To)))
+		if r, ahead = o.nextRanges(p, ledger.Ranges{From: r.To, To: step.To}); !r.IsAll() {
+			dst = ahead.Append(r.To.Append(r.From.Append(append(dst, kindRanges))))
 		}
 		if dst = o.beginMessage(dst, kind, p, p.seen); kind == kindChanges && to.risen == p.risen {
 			dst = append(dst, noHorizon)
@@ -148,15 +168,16 @@ func (o *Outlet) sayStep(dst []byte, kind byte, p *partition, to *peer) []byte {
 			dst = appendHorizon(dst, o.level, &p.horizon)
 		}
 		dst, to.risen = o.appendKeys(dst, p, to, r), p.risen
+		o.continueAt(p.number, r.To)
 	}
 	p.expose()
 	o.noteGathered()
-	if to.step = (ledger.Ranges{From: step.To}); step.To == ledger.RangeCount {
+	if to.step = (ledger.Ranges{From: step.To}); step.To.Range == ledger.RangeCount {
 		to.seen.AddAll(to.began)
-		to.wanted, to.searched, to.relays, to.step, to.rangesMax = false, false, false, ledger.Ranges{}, 0
+		to.wanted, to.searched, to.relays, to.step, to.wish = false, false, false, ledger.Ranges{}, 0
 		o.leaveWave(to)
 	}
-	if step != ledger.AllRanges {
+	if !step.IsAll() {
 		o.makeDue(p.number)
 	}
 	return dst
@@ -171,11 +192,11 @@ func (o *Outlet) nextRanges(p *partition, r ledger.Ranges) (_ ledger.Ranges, ahe
 	switch first := slices.IndexFunc(o.changed.lists(p.number, r, true), func(l nameList) bool { return len(l.names) > 0 }); {
 	case first < 0:
 	case first > 0:
-		r.To = r.From + first
+		r.To = ledger.Bound{Range: r.From.Range + first}
 	default:
-		var to int
+		var to ledger.Bound
 		ahead, to = p.ahead.At(r.From)
-		r.To = min(r.To, to)
+		r.To = earlier(r.To, to)
 	}
 	return r, ahead
 }
@@ -183,34 +204,27 @@ func (o *Outlet) nextRanges(p *partition, r ledger.Ranges) (_ ledger.Ranges, ahe
 // ownNameBytesMax is about how many bytes of the receiver's names one step of a whole partition meets.
 const ownNameBytesMax = 256 << 10
 
-// appendWant appends the request for a partition that has been searched. The sender cannot know how many keys a step removes here.
+// appendWant appends the request for a partition that has been searched. The sender cannot know how many keys a step removes here, nor
+// that a damaged key is going to be replaced as a whole.
 func (in *Inlet) appendWant(dst []byte, number int) []byte {
-	bytes := in.keys.bytesOf(number)
-	if in.level < dotsLevel || bytes <= stepParts*ownNameBytesMax {
+	var w wish
+	if bytes := in.keys.bytesOf(number); bytes > stepParts*ownNameBytesMax {
+		w = wish(max(ledger.RangeCount*ownNameBytesMax/bytes, 1) << 1)
+	}
+	if in.healing.Has(number) || in.behind.Has(number) {
+		w |= wishUndivided
+	}
+	if in.level < dotsLevel || w == 0 {
 		return binary.AppendUvarint(append(dst, kindWant), uint64(number))
 	}
-	dst = binary.AppendUvarint(append(dst, kindWantInSteps), uint64(number))
-	return binary.AppendUvarint(dst, uint64(max(ledger.RangeCount*ownNameBytesMax/bytes, 1)))
-}
-
-// seenOf appends to an empty vector what a key with a hash has seen, given the partition's vector.
-func (p *partition) seenOf(dst, common ledger.Vector, hash uint64) ledger.Vector {
-	dst = append(dst, common...)
-	ahead, _ := p.ahead.At(ledger.RangeOf(hash))
-	dst.AddAll(ahead)
-	return dst
-}
-
-// seen is what the key has seen by now.
-func (k *key) seen() ledger.Vector {
-	return k.partition.seenOf(nil, k.partition.seen, k.reader.FirstHash)
+	return binary.AppendUvarint(binary.AppendUvarint(append(dst, kindWantInSteps), uint64(number)), uint64(w))
 }
 
 // learn is step 2 for the message whose keys have been joined. A whole partition removes keys without tombstones, so the floor
 // that says so rises together with the partition's vector, whichever site completes that.
 func (in *Inlet) learn(p *partition) {
 	m := &in.message
-	if m.kind == kindWhole && m.ranges != ledger.AllRanges {
+	if m.kind == kindWhole && !m.ranges.IsAll() {
 		p.floorAhead.AddAll(m.horizon.Floor)
 	}
 	if p.ahead.Add(m.ranges, m.seen, &p.seen) {

@@ -189,3 +189,58 @@ func TestManyKeysOfTheReceiverAreRemovedInSteps(t *testing.T) {
 	}
 	w.endHot()
 }
+
+func TestLargeCollectionTravelsInPieces(t *testing.T) {
+	const members = 3000
+	for command, length := range map[string]string{"SADD {hot} #": "SCARD", "HSET {hot} # v": "HLEN", "ZINCRBY {hot} 1 #": "ZCARD", "RPUSH {hot} #": "LLEN", "XADD {hot} * n #": "XLEN"} {
+		for _, whole := range []bool{false, true} {
+			w := hotWorld(t, 1)
+			old := w.sites[0]
+			for i := range members {
+				old.ask(strings.Fields(strings.Replace(command, "#", strconv.Itoa(i), 1))...)
+			}
+			if old.ask("PEXPIRE", "{hot}", "90000"); whole {
+				w.settle(old)
+			}
+			late := w.addSite()
+			for had, steps := 0, 0; had < members; steps++ {
+				w.step(old, late)
+				has, _ := strconv.Atoi(late.ask(length, "{hot}"))
+				if has-had > members/10 || steps > 100 {
+					w.fail("%s: step %d has brought %d members", command, steps, has-had)
+				}
+				had = has
+			}
+			w.endHot()
+		}
+	}
+}
+
+// The workers of each site have done its jobs during an outage. They go on while the jobs of the other site arrive.
+func TestPiecesOfAStreamBringTheirAcknowledgements(t *testing.T) {
+	w := hotWorld(t, 2)
+	one, two := w.sites[0], w.sites[1]
+	one.ask("XGROUP", "CREATE", "{hot}", "g", "0", "MKSTREAM")
+	w.exchange(one, two)
+	read := func(s *site) string { return s.ask("XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "{hot}", ">") }
+	for range 1500 {
+		for _, s := range w.sites {
+			s.ask("XADD", "{hot}", "*", "job", "done")
+			read(s)
+		}
+		w.pass(ms)
+	}
+	one.ask("XADD", "{hot}", "*", "job", "open")
+	w.pass(ms)
+	two.ask("XADD", "{hot}", "*", "job", "last")
+	delivered := ""
+	for range 100 {
+		w.step(one, two)
+		delivered += read(two)
+		w.step(two, one)
+	}
+	if strings.Contains(delivered, "done") || strings.Count(delivered, "open") != 1 {
+		w.fail("site 2 has delivered %.300s", delivered)
+	}
+	w.endHot()
+}

@@ -63,7 +63,7 @@ func (w *world) searchInWaves() {
 	}
 }
 
-// sendInSteps has the sites send one key at a time, also those that start later.
+// sendInSteps has the sites send one key or member at a time, also those that start later.
 func (w *world) sendInSteps() {
 	w.atomicBytes = 1
 	for _, s := range w.sites {

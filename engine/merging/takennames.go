@@ -94,7 +94,7 @@ func (r *roll) peek(room []nameRef, partition int, ranges ledger.Ranges, skipped
 	for i, l := range lists {
 		for in := (ledger.Reader{Bytes: l.names}); in.More(); {
 			at := uint64(len(l.names)-len(in.Bytes))*ledger.RangeCount + uint64(i)
-			if n := readNamed(&in); skipped == nil || !skipped.Has(n.dot) {
+			if n := readNamed(&in); (skipped == nil || !skipped.Has(n.dot)) && r.has(&ranges, i, &n) {
 				keyFrom := dotBytes + effect.VarintBytes(n.database) + effect.VarintBytes(len(n.key))
 				t.refs = append(t.refs, nameRef{at: at, keyBytes: uint32(len(n.key)), database: uint16(n.database), keyFrom: uint8(keyFrom)})
 			}

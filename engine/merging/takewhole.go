@@ -15,7 +15,7 @@ func (in *Inlet) takeOffer(p *partition) {
 
 func (in *Inlet) miss(p *partition) {
 	if p.awaited == nil {
-		p.awaited, p.awaitedFrom = in, 0
+		p.awaited, p.awaitedFrom = in, ledger.Bound{}
 		in.awaitedCount.Add(1)
 		in.missed.waiting.Add(p.number)
 	}
@@ -40,7 +40,7 @@ func (in *Inlet) isOvertaken(p *partition) bool {
 func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	b, m := in.book, &in.message
 	if p.awaited != in || p.awaitedFrom != m.ranges.From || in.missed.waiting.Has(p.number) || in.search != nil && in.search.whole.Has(p.number) {
-		if m.ranges.From == 0 || !in.skips(p) {
+		if m.ranges.From.IsZero() || !in.skips(p) {
 			return fmt.Errorf("it has sent all of partition %d without being asked", p.number)
 		}
 		for in.next(r) { // of a pass that was given up
@@ -71,7 +71,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 		}
 	}
 	in.joinWhole(r, p, mine, x)
-	if m.ranges.To == ledger.RangeCount {
+	if m.ranges.To == ledger.End {
 		in.endWait(p)
 		in.behind.Remove(p.number)
 		b.counts.Transfers++
@@ -87,8 +87,7 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 func (in *Inlet) joinWhole(r *ledger.Reader, p *partition, mine takenNames, x meeting) {
 	join := func(n named, theirs *keyMessage) {
 		k := in.book.open(n.database, n.key, p)
-		if len(p.ahead) > 0 {
-			x.Mine = in.seenBefore(k)
+		if in.meetKey(k, &x); len(p.ahead) > 0 {
 			x.rejoin = rejoinOf(x.Mine, p, &in.message)
 		}
 		in.mergeOrReplace(k, theirs, x)

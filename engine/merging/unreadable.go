@@ -147,7 +147,7 @@ func (in *Inlet) canTakeWhole(r ledger.Reader, p *partition) bool {
 	}
 	var theirs keyMessage
 	for theirs.read(&r) {
-		if k := in.book.open(theirs.database, theirs.key, p); in.unreadable.has(k) && !k.isWithin(in.message.seen) {
+		if k := in.book.open(theirs.database, theirs.key, p); in.unreadable.has(k) && (!k.isWithin(in.message.seen) || pieceOf(&in.message.ranges, k.database, k.name) != piece{}) {
 			return false
 		}
 	}

@@ -570,10 +570,13 @@ func (s *site) describe(key string) (lines string) {
 }
 
 // seen is a copy of the vector of a key.
-func (s *site) seen(key string) (v ledger.Vector) {
+func (s *site) seen(key string) ledger.Vector { return s.seenAt(key, "") }
+
+// seenAt is that of a member, by its name with the tag.
+func (s *site) seenAt(key, member string) (v ledger.Vector) {
 	s.each(func(b *Book) {
 		if p := b.partitions[slot.PartitionOf([]byte(key))]; p != nil {
-			v = b.open(0, []byte(key), p).seen()
+			v = b.open(0, []byte(key), p).seenAt([]byte(member))
 		}
 	})
 	return v

@@ -1,0 +1,268 @@
+package merging
+
+import (
+	"bytes"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"hyperkv/engine/internal/datatype"
+	"hyperkv/shard"
+	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
+)
+
+// A merge needs about a KiB for each member, so the steps of a pass (steps.go) may end inside a large collection, before one of its
+// members. A message then has a piece of the key, and each member is joined by the vector of its own position.
+//
+// The first piece has the head and all members that are not divisible, such as the groups of a stream. Each later message with
+// entries repeats the groups, only so that their acknowledgements count for those entries. A piece with all members removes only those that lie in it.
+//
+// Neither end keeps a list of the members. Each walks all of them for each piece, so the pieces grow with the key.
+
+// A piece is the members of a key from one name up to another. An empty name is no bound.
+type piece struct{ from, to string }
+
+func (p piece) hasHead() bool { return p.from == "" }
+
+func (p piece) has(member []byte) bool {
+	if p == (piece{}) || !isDivisible(member) {
+		return p.hasHead()
+	}
+	return string(member) >= p.from && (p.to == "" || string(member) < p.to)
+}
+
+// isDivisible reports whether a member may arrive apart from the head of its key.
+func isDivisible(member []byte) bool {
+	if len(member) == 0 {
+		return false
+	}
+	kind := datatype.KindOf(member[0])
+	return kind != nil && kind.Type().Level < documentLevel && !kind.Auxiliary && !kind.Monotonic
+}
+
+func appendPosition(dst []byte, database int, key, member []byte) []byte {
+	if !isDivisible(member) {
+		member = nil
+	}
+	return ledger.AppendPosition(dst, database, key, member)
+}
+
+// boundOf is the position of a member, or of the head without a name.
+func boundOf(database int, key, member []byte) ledger.Bound {
+	return ledger.Bound{Range: ledger.RangeOf(shard.Hash(key)), Within: string(appendPosition(nil, database, key, member))}
+}
+
+// pieceOf is what some ranges have of a key that reaches into them.
+func pieceOf(r *ledger.Ranges, database int, key []byte) (p piece) {
+	if r.From.Within == "" && r.To.Within == "" {
+		return p
+	}
+	head := string(ledger.AppendPosition(nil, database, key, nil))
+	if member, isOfKey := strings.CutPrefix(r.From.Within, head); isOfKey {
+		p.from = member
+	}
+	if member, isOfKey := strings.CutPrefix(r.To.Within, head); isOfKey {
+		p.to = member
+	}
+	return p
+}
+
+// aheadOf is what a member or a head has seen beyond its partition.
+func (p *partition) aheadOf(database int, key, member []byte) ledger.Vector {
+	ahead, _ := p.ahead.At(boundOf(database, key, member))
+	return ahead
+}
+
+// seenAt is what a member or the head has seen by now. It is not nil.
+func (k *key) seenAt(member []byte) ledger.Vector {
+	seen := append(ledger.Vector{}, k.partition.seen...)
+	seen.AddAll(k.partition.aheadOf(k.database, k.name, member))
+	return seen
+}
+
+// meetKey completes the meeting for a key of the message.
+func (in *Inlet) meetKey(k *key, x *meeting) {
+	if x.piece = pieceOf(&in.message.ranges, k.database, k.name); len(k.partition.ahead) == 0 {
+		return
+	}
+	first := boundOf(k.database, k.name, []byte(x.piece.from))
+	ahead, end := k.partition.ahead.At(first)
+	x.Mine = append(ledger.Vector{}, in.before...)
+	x.Mine.AddAll(ahead)
+	x.varies = pieceOf(&ledger.Ranges{To: end}, k.database, k.name).to != ""
+}
+
+func (x *meeting) isDivided() bool { return x.varies || x.piece != piece{} }
+
+// seenBy is x.Mine for one member.
+func (k *key) seenBy(member []byte, x *meeting) ledger.Vector {
+	if !x.varies || x.Mine == nil { // the merge begins the key anew
+		return x.Mine
+	}
+	return k.seenAt(member)
+}
+
+// fitsRanges reports whether a key lies in the ranges of its message, and has only dots of the message's vector.
+func (m *keyMessage) fitsRanges(of *message) bool {
+	p := pieceOf(&of.ranges, m.database, m.key)
+	for i := range m.members {
+		name := m.members[i].name
+		if isRepeated := !p.hasHead() && len(name) > 0 && name[0] == datatype.TagGroup; !isRepeated && (!p.has(name) || !m.members[i].place.Within(of.seen)) {
+			return false
+		}
+	}
+	if !p.hasHead() {
+		return m.head.Text.IsZero() && m.head.Deadline.IsZero() && len(m.head.Clears) == 0
+	}
+	return m.head.Within(of.seen) && of.ranges.Has(ledger.RangeOf(m.hash), ledger.AppendPosition(nil, m.database, m.key, nil))
+}
+
+// sendsAll reports whether a site that has seen a vector, nil if it is sent the partition whole, is sent all members.
+func (k *key) sendsAll(seen ledger.Vector) bool {
+	return seen == nil || !seen.HasAll(k.loadHead().Clears)
+}
+
+// appendPiece is appendWhole or appendNews for a piece.
+func (k *key) appendPiece(dst []byte, p piece, names []named) []byte {
+	switch k.piece = p; {
+	case p.hasHead() && k.to.whole:
+		return k.appendWhole(dst)
+	case p.hasHead():
+		return k.appendNews(dst, names, k.to.seen)
+	}
+	var members [][]byte
+	what, seen := byte(someMembers), k.to.seen
+	if k.sendsAll(seen) {
+		what, seen, members = allMembers, nil, k.shownNames(k.notedNames(nil))
+	} else {
+		for _, n := range names {
+			members = append(members, n.member)
+		}
+	}
+	return k.appendMembers(new(ledger.Head).Append(beginKey(dst, what, k.database, k.name)), sortNames(members), seen)
+}
+
+// withGroups adds the groups of a stream to sorted names.
+func (k *key) withGroups(names [][]byte) [][]byte {
+	s, ok := k.stream()
+	if !ok {
+		return names
+	}
+	s.EachGroup(func(g *object.StreamGroup) bool {
+		names = append(names, k.nameOf(datatype.TagGroup, object.ElementOf(g.Name())))
+		return true
+	})
+	return sortNames(names)
+}
+
+// continueAt puts the key in which a message has ended on the roll, with a dot that no site has seen.
+func (o *Outlet) continueAt(number int, end ledger.Bound) {
+	if end.Within != "" {
+		database, key, member := end.Member()
+		o.changed.add(number, named{dot: math.MaxUint64, database: database, key: key, member: member})
+	}
+}
+
+const (
+	// mergedMemberBytes and mergedByteTimes estimate the memory of a merge.
+	mergedMemberBytes, mergedByteTimes = 1 << 10, 4
+	// A key is divided if its merge needs dividedTimes as much as the atomic load. A piece needs a quarter of that, up to
+	// pieceBytesUsual, or more if there would be over piecesUsual.
+	dividedTimes, pieceBytesUsual, piecesUsual = 8, 16 << 20, 32
+)
+
+// keyOnRoll is what a roll has of one key.
+type keyOnRoll struct {
+	named // with the earliest dot
+	count int
+}
+
+// endOfPiece returns where a piece of the first large key ends, within one range. It reports false if no key is to be divided.
+func (o *Outlet) endOfPiece(number int, r ledger.Ranges) (end ledger.Bound, isDivided bool) {
+	to := o.peers[number]
+	if to.wish&wishUndivided != 0 {
+		return end, false
+	}
+	keys := map[string]*keyOnRoll{}
+	var position []byte
+	for n := range o.changed.each(number, r) {
+		if seen := to.skipped(); seen != nil && seen.Has(n.dot) {
+			continue
+		}
+		position = ledger.AppendPosition(position[:0], n.database, n.key, nil)
+		of := keys[string(position)]
+		if of == nil {
+			of = &keyOnRoll{named: n}
+			keys[string(position)] = of
+		}
+		if of.count++; of.dot.Later(n.dot) {
+			of.dot = n.dot
+		}
+	}
+	for _, position := range slices.Sorted(maps.Keys(keys)) {
+		if member := o.dividingMember(number, r, keys[position]); member != nil {
+			return ledger.Bound{Range: r.From.Range, Within: position + string(member)}, true
+		}
+	}
+	return end, false
+}
+
+// dividingMember is the first member that is left for the next piece of a key, nil if none is.
+func (o *Outlet) dividingMember(number int, r ledger.Ranges, of *keyOnRoll) []byte {
+	to, k := o.peers[number], o.book.open(of.database, of.key, o.book.partitions[number])
+	e, within := k.shallowEntry(), pieceOf(&r, of.database, of.key)
+	if typeOf(e) <= object.String || levelOf(e.Type()) >= documentLevel || shard.OnDisk(e) { // a plan follows the fetch
+		return nil
+	}
+	// A merge rewrites a list from its nearest end, so with elements of the receiver among the arriving ones each piece would.
+	if e.Type() == object.List && !to.searched && within.hasHead() && to.seen.Last(o.site) > of.dot.Number() {
+		return nil
+	}
+	length, count, all := max(k.length(e), 1), of.count, k.sendsAll(to.skipped())
+	if notes, ok := k.members(); all && ok {
+		count = max(notes.Len(), length)
+	} else if all {
+		count = length
+	}
+	each, most := mergedMemberBytes+mergedByteTimes*e.ValueBytes()/length, dividedTimes*o.book.atomicLoad()
+	if within.hasHead() && count*each <= most {
+		return nil
+	}
+	first := firstNames{within: within, count: 1 + max(min(max(min(most/4, pieceBytesUsual), count*each/piecesUsual), most)/each, 1)}
+	if all {
+		k.eachNoted(first.add)
+		k.eachShown(func(name []byte, _ ledger.Value) { first.add(name) })
+	} else {
+		for n := range o.changed.each(number, r) {
+			if compareKeys(n, of.named) == 0 && !to.seen.Has(n.dot) {
+				first.add(n.member)
+			}
+		}
+	}
+	first.trim()
+	return first.last
+}
+
+// firstNames finds the first so many divisible names of a piece.
+type firstNames struct {
+	within piece
+	count  int
+	names  [][]byte
+	last   []byte // of those so far, nil while there are fewer
+}
+
+func (f *firstNames) add(name []byte) {
+	if (f.last == nil || bytes.Compare(name, f.last) < 0) && isDivisible(name) && f.within.has(name) {
+		if f.names = append(f.names, bytes.Clone(name)); len(f.names) >= 2*f.count {
+			f.trim()
+		}
+	}
+}
+
+func (f *firstNames) trim() {
+	if f.names = sortNames(f.names); len(f.names) >= f.count {
+		f.names, f.last = f.names[:f.count], f.names[f.count-1]
+	}
+}
