@@ -9,8 +9,8 @@ import (
 	"hyperkv/internal/accounts"
 )
 
-// longFrames keeps the frames to or from one peer within accounts.LongFrames. A partition travels as one frame, and after an outage
-// each link has such frames. So the bytes by which a frame exceeds its link's buffers are counted, and no link begins a frame while
+// longFrames keeps the frames to or from one peer within accounts.LongFrames. After an outage
+// each link has long frames. So the bytes by which a frame exceeds its link's buffers are counted, and no link begins a frame while
 // the count is above the share. A frame of any length can therefore travel, but then travels alone.
 //
 // A frame counts for at most sitelink.Silence, or one node that has stopped reading would hold up the links to the other nodes of

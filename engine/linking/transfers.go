@@ -12,7 +12,7 @@ import (
 // transfers keeps the transfers of whole partitions, and long backlogs that arrive, within max_memory at a site with a storage backend.
 // Safe for concurrent use.
 //
-// A partition travels as one frame, which has several copies on its way between the backend and the socket. So:
+// A frame may be as long as accounts.AtomicMessage or one value, and has several copies on its way between the backend and the socket. So:
 //
 //  1. The links that transfer take turns at one lane for each direction, and use the lane's buffers. A site then has one such frame
 //     on its way out and one on its way in, however many shards and peers it has.

@@ -11,7 +11,7 @@
 //	Book.Audit ─► digests ─► a difference at equal vectors is healed          audit.go
 //	Needs of both ends ─► values are read from disk without the turn          fetch.go
 //
-// Everything is owned by the shard's turn, and no method takes long unless a single key is large. What a
+// Everything is owned by the shard's turn, and no method takes long unless a single value is large. What a
 // method returns for another site may leave once all that the shard has done so far is committed.
 //
 // Start with Book in book.go, then key.go, which reads data and ledger. Package ledger has the rules. notes.go and
@@ -36,7 +36,7 @@
 //
 // Nothing of a link is stored: a new link searches the ledger for what the other site has not seen. A site that lacks
 // collected tombstones, as a new site does, is sent whole partitions (takewhole.go, rejoin.go). A large load travels in ranges of keys
-// (steps.go). settled.go has the rule for
+// and members (steps.go, pieces.go). settled.go has the rule for
 // values whose dots an earlier release has dropped. With a storage backend, each end prefetches
 // the values that a frame needs (fetch.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
 // are searched in waves (waves.go). A value that the backend cannot read is fetched from a peer (unreadable.go).

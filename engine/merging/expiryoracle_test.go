@@ -40,7 +40,8 @@ type expiryOracle struct {
 // A datedDeed is a command on the key.
 type datedDeed struct {
 	dot ledger.Dot
-	saw ledger.Vector
+	// saw is what its site had seen of some member, and sawOfAll of all. They differ while the key arrives in pieces.
+	saw, sawOfAll ledger.Vector
 	// millis is the date of a write, or the deadline that was set: 0 for PERSIST.
 	millis int64
 	// member is what T stood for.
@@ -109,9 +110,20 @@ func (k tokenKind) has(reply string, token int) bool {
 	return strings.Contains(reply, tokenName(token))
 }
 
+func (s *site) seenOfAllAndSome(key string) (all, some ledger.Vector) {
+	s.each(func(b *Book) {
+		if p := b.partitionOf([]byte(key)); p != nil {
+			all, some = slices.Clone(p.seen), p.ahead.Any()
+			some.AddAll(all)
+		}
+	})
+	return all, some
+}
+
 // do runs a command, and notes it in deeds unless the reply says that it has changed nothing. D stands for millis.
 func (o *expiryOracle) do(s *site, deeds *[]datedDeed, millis int64, command string) {
-	saw, member := s.seen("k"), len(o.writes)
+	sawOfAll, saw := s.seenOfAllAndSome("k")
+	member := len(o.writes)
 	if o.kind.timesMembers() {
 		member = o.random.IntN(sharedMembers)
 	}
@@ -125,7 +137,7 @@ func (o *expiryOracle) do(s *site, deeds *[]datedDeed, millis int64, command str
 			last = dot
 		}
 	}
-	*deeds = append(*deeds, datedDeed{last, saw, millis, member})
+	*deeds = append(*deeds, datedDeed{last, saw, sawOfAll, millis, member})
 }
 
 func (o *expiryOracle) work() {
@@ -174,7 +186,7 @@ func (o *expiryOracle) mayLack(write datedDeed, seen ledger.Vector) bool {
 		now = max(now, s.clock.NowMillis())
 	}
 	return slices.ContainsFunc(o.deletions, func(d datedDeed) bool {
-		return seen.Has(d.dot) && (d.saw.Has(write.dot) || o.kind.sketches() && !write.saw.Has(d.dot)) // DEL wins over PFADD
+		return seen.Has(d.dot) && (d.saw.Has(write.dot) || o.kind.sketches() && !write.sawOfAll.Has(d.dot)) // DEL wins over PFADD
 	}) || slices.ContainsFunc(o.deadlines, func(d datedDeed) bool {
 		return seen.Has(d.dot) && o.covers(d, write) && d.millis != 0 && d.millis <= now && (d.millis > write.millis || d.saw.Has(write.dot))
 	})
@@ -187,9 +199,10 @@ func (o *expiryOracle) covers(deadline, write datedDeed) bool {
 
 // lost returns what a site wrongly lacks, "" for nothing.
 func (o *expiryOracle) lost(s *site) string {
-	shown, seen := s.ask(strings.Fields(o.kind.read)...), s.seen("k")
+	shown := s.ask(strings.Fields(o.kind.read)...)
+	ofAll, ofSome := s.seenOfAllAndSome("k")
 	for token, write := range o.writes {
-		if seen.Has(write.dot) && !o.mayLack(write, seen) && !o.kind.has(shown, write.member) {
+		if ofAll.Has(write.dot) && !o.mayLack(write, ofSome) && !o.kind.has(shown, write.member) {
 			return fmt.Sprintf("site %d has lost token %d, and shows %q\n%s", s.number, token, shown, s.describe("k"))
 		}
 	}
@@ -208,7 +221,7 @@ func (o *expiryOracle) immortal() string {
 	}
 	shown := o.sites[0].ask(strings.Fields(o.kind.read)...)
 	for token, write := range o.writes {
-		rewritten := slices.ContainsFunc(o.writes, func(w datedDeed) bool { return w.member == write.member && !deadline.saw.Has(w.dot) })
+		rewritten := slices.ContainsFunc(o.writes, func(w datedDeed) bool { return w.member == write.member && !deadline.sawOfAll.Has(w.dot) })
 		if !rewritten && o.covers(deadline, write) && o.kind.has(shown, write.member) {
 			return fmt.Sprintf("token %d has outlived its deadline", token)
 		}

@@ -140,9 +140,13 @@ func (k *key) collection(database int, t object.Type) *shard.Collection {
 	return nil
 }
 
-// length is how many members the key's collection has, which is in memory.
+// length is about how many members the key's collection and its notes have, and at least 1. The collection is in memory.
 func (k *key) length(e keyspace.Entry) int {
-	return e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now)
+	length := max(e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now), 1)
+	if notes, ok := k.members(); ok {
+		return max(length, notes.Len())
+	}
+	return length
 }
 
 // put stores a string of the ledger.

@@ -157,3 +157,17 @@ func TestSitesAgreeAfterAnUpgrade(t *testing.T) {
 		w.end()
 	})
 }
+
+func TestOlderSiteThatHasWrittenJoinsOnceItIsUpgraded(t *testing.T) {
+	w := newWorld(t, 1, 1, "k")
+	w.tells("1 SADD k a; settle")
+	older := w.addSite()
+	w.olderLevel, older.isOlder = topology.FifthLevel, true
+	w.tells("2 SADD k b; sync; 1 SCARD k → 1; 2 SCARD k → 1")
+	if !strings.Contains(w.log.String(), "until it is upgraded") {
+		t.Errorf("the server log has %s", &w.log)
+	}
+	older.upgrade()
+	w.tells("k = {a b}")
+	w.finish()
+}

@@ -23,6 +23,8 @@ type meeting struct {
 	// piece is the members that the message speaks for. varies says that this site's members have seen different dots. See pieces.go.
 	piece  piece
 	varies bool
+	// spared has members that a merge is to leave to the next: see removeInParts.
+	spared *keyMessage
 	// rejoin is zero unless the partition is taken whole.
 	rejoin
 }
@@ -46,6 +48,7 @@ const batchMembers = 1024
 // mergeWhole is merge for a key of a partition that is taken whole.
 func (k *key) mergeWhole(in *keyMessage, x meeting) {
 	k.expireBeforeMerge(&x)
+	k.removeInParts(in, x)
 	h := k.loadHead()
 	lacks := in.key == nil
 	switch {
@@ -117,7 +120,11 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	} else if x.whole || cleared {
 		var none ledger.Place
 		k.piece = x.piece
-		k.extend(complete, func(c *change) { k.mergeMember(c, &none, &x) })
+		k.extend(complete, func(c *change) {
+			if x.spared == nil || x.spared.member(c.name) == nil {
+				k.mergeMember(c, &none, &x)
+			}
+		})
 		k.piece = piece{}
 	}
 	wiped := cleared && !complete

@@ -55,6 +55,8 @@ type Outlet struct {
 	// mayHoldOverdue is that of the Book, as of the beginning of this Gather.
 	mayHoldOverdue bool
 
+	warnedOfJoiner bool
+
 	// refs and names are the memory of appendKeys.
 	refs  []nameRef
 	names []named
@@ -256,7 +258,7 @@ func (o *Outlet) tick() {
 			to.owed, to.owedTicks = append(to.owed[:0], p.seen...), 0
 		}
 		to.offer = !to.wanted && to.owedTicks%relayTicks == 1 && !to.seen.Covers(p.horizon.Floor) &&
-			(o.level >= dotsLevel || p.seen.Covers(to.floor)) // see takesFirst
+			(o.level >= dotsLevel || p.seen.Covers(to.floor) && !o.refusesJoiner(p, to)) // see takesFirst
 		to.relays = len(p.ahead) > 0 && (to.relays || to.beganTick <= p.aheadTick && o.book.ticks-p.aheadTick >= relayTicks)
 		if to.offer || to.relays || o.postponed.Has(number) || to.owedTicks >= relayTicks || to.digests != p.digest.published {
 			o.makeDue(number)

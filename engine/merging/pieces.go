@@ -2,6 +2,7 @@ package merging
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -39,7 +40,12 @@ func isDivisible(member []byte) bool {
 		return false
 	}
 	kind := datatype.KindOf(member[0])
-	return kind != nil && kind.Type().Level < documentLevel && !kind.Auxiliary && !kind.Monotonic
+	return kind != nil && hasDivisibleMembers(kind.Type().ID) && !kind.Auxiliary && !kind.Monotonic
+}
+
+// hasDivisibleMembers is false for the types whose members depend on each other, as those of a document do.
+func hasDivisibleMembers(t object.Type) bool {
+	return t > object.String && levelOf(t) < documentLevel || t == object.CountMin
 }
 
 func appendPosition(dst []byte, database int, key, member []byte) []byte {
@@ -213,36 +219,63 @@ func (o *Outlet) endOfPiece(number int, r ledger.Ranges) (end ledger.Bound, isDi
 func (o *Outlet) dividingMember(number int, r ledger.Ranges, of *keyOnRoll) []byte {
 	to, k := o.peers[number], o.book.open(of.database, of.key, o.book.partitions[number])
 	e, within := k.shallowEntry(), pieceOf(&r, of.database, of.key)
-	if typeOf(e) <= object.String || levelOf(e.Type()) >= documentLevel || shard.OnDisk(e) { // a plan follows the fetch
+	if !hasDivisibleMembers(typeOf(e)) || shard.OnDisk(e) { // a plan follows the fetch
 		return nil
 	}
 	// A merge rewrites a list from its nearest end, so with elements of the receiver among the arriving ones each piece would.
 	if e.Type() == object.List && !to.searched && within.hasHead() && to.seen.Last(o.site) > of.dot.Number() {
 		return nil
 	}
-	length, count, all := max(k.length(e), 1), of.count, k.sendsAll(to.skipped())
-	if notes, ok := k.members(); all && ok {
-		count = max(notes.Len(), length)
-	} else if all {
+	length, count, all := k.length(e), of.count, k.sendsAll(to.skipped())
+	if all {
 		count = length
 	}
-	each, most := mergedMemberBytes+mergedByteTimes*e.ValueBytes()/length, dividedTimes*o.book.atomicLoad()
-	if within.hasHead() && count*each <= most {
+	each := mergedMemberBytes + mergedByteTimes*e.ValueBytes()/length
+	if within.hasHead() && !k.isTooLarge(count, each) {
 		return nil
 	}
-	first := firstNames{within: within, count: 1 + max(min(max(min(most/4, pieceBytesUsual), count*each/piecesUsual), most)/each, 1)}
+	first := k.firstNamesOf(within, count, each)
 	if all {
-		k.eachNoted(first.add)
-		k.eachShown(func(name []byte, _ ledger.Value) { first.add(name) })
-	} else {
-		for n := range o.changed.each(number, r) {
-			if compareKeys(n, of.named) == 0 && !to.seen.Has(n.dot) {
-				first.add(n.member)
-			}
+		return first.among(k)
+	}
+	for n := range o.changed.each(number, r) {
+		if compareKeys(n, of.named) == 0 && !to.seen.Has(n.dot) {
+			first.add(n.member)
 		}
 	}
 	first.trim()
 	return first.last
+}
+
+// isTooLarge reports whether so many members, whose merge takes so many bytes for each, are to be divided.
+func (b *Book) isTooLarge(count, eachBytes int) bool {
+	return count*eachBytes > dividedTimes*b.atomicLoad()
+}
+
+// firstNamesOf begins the search for the end of a piece of those.
+func (b *Book) firstNamesOf(within piece, count, eachBytes int) *firstNames {
+	most := dividedTimes * b.atomicLoad()
+	bytes := min(max(min(most/4, pieceBytesUsual), count*eachBytes/piecesUsual), most)
+	return &firstNames{within: within, count: 1 + max(bytes/eachBytes, 1)}
+}
+
+// removeInParts precedes mergeWhole. If this site has many members in the piece, it joins most of those that the sender lacks in parts of
+// their own. It leaves alone a key whose head may call for keeping them.
+func (k *key) removeInParts(in *keyMessage, x meeting) {
+	if x.isApart || x.healing || ledger.Any(in.head.Deadline.Writes, ledger.Expired) {
+		return
+	}
+	end := x.piece.to
+	x.spared, x.piece.to = in, cmp.Or(x.piece.from, "\x00")
+	for e := k.entry(); hasDivisibleMembers(typeOf(e)) && k.isTooLarge(k.length(e), mergedMemberBytes); e = k.entry() {
+		x.piece = piece{x.piece.to, end}
+		if x.piece.to = string(k.firstNamesOf(x.piece, 2*k.length(e), mergedMemberBytes).among(k)); x.piece.to == "" {
+			return
+		}
+		k.merge(&keyMessage{all: true}, x)
+		k.runner.CompactUnit()
+		k.openHashed(k.database, k.name, k.reader.FirstHash, k.partition)
+	}
 }
 
 // firstNames finds the first so many divisible names of a piece.
@@ -259,6 +292,14 @@ func (f *firstNames) add(name []byte) {
 			f.trim()
 		}
 	}
+}
+
+// among returns the last of those names among all members of a key.
+func (f *firstNames) among(k *key) []byte {
+	k.eachNoted(f.add)
+	k.eachShown(func(name []byte, _ ledger.Value) { f.add(name) })
+	f.trim()
+	return f.last
 }
 
 func (f *firstNames) trim() {

@@ -143,7 +143,7 @@ func (o *Outlet) loadOf(number, bound int, first named, count int) int {
 	case shard.OnDisk(e): // it is loaded, but only its changes are sent
 		return load + min(shard.WholeBytes(e), bound/stepParts)
 	}
-	members := max(k.length(e), 1)
+	members := k.length(e)
 	if whole {
 		return load + e.ValueBytes() + members*perName
 	}

@@ -244,3 +244,27 @@ func TestPiecesOfAStreamBringTheirAcknowledgements(t *testing.T) {
 	}
 	w.endHot()
 }
+
+func TestLargeCollectionOfTheReceiverIsRemovedInParts(t *testing.T) {
+	const members = 20_000
+	w := hotWorld(t, 2)
+	one, two := w.sites[0], w.sites[1]
+	for i := range members {
+		one.ask("RPUSH", "{hot}", strconv.Itoa(i))
+	}
+	w.settle(one, two)
+	w.leaveBehind(two, func() { one.ask("LTRIM", "{hot}", "-1", "-1") })
+	for two.ask("LLEN", "{hot}") != "1" {
+		w.step(one, two)
+	}
+	trims := 0
+	for _, e := range two.records[len(two.records)-1] {
+		if string(e.Args[0]) == "LTRIM" && e.Database == 0 {
+			trims++
+		}
+	}
+	if trims < 10 {
+		w.fail("the list is merged in %d parts", trims)
+	}
+	w.endHot()
+}

@@ -28,10 +28,10 @@ var indexBuild = &knownFault{
 }
 
 var knownFaults = []*knownFault{indexBuild, {
-	cause:   "a site exchanges a large collection at once, at six times its size",
-	symptom: memoryExceeded, in: "sites few list|set|zset|stream|carts outage|disaster|add-site",
+	cause:   "sites that have both pushed to a list exchange its backlog at once, at six times its size",
+	symptom: memoryExceeded, in: "sites few list outage|disaster",
 	ceiling: func(w *world) int64 { return 6 * w.peakBytes() },
-	witness: "seed=2 setup=two-sites apps=queue value=10KB collections=few fill=100% when=at-limit events=add-site@0:0-1",
+	witness: "seed=2 setup=two-sites apps=queue value=10KB collections=few fill=100% events=cut@0:0-9",
 }}
 
 // faultOf returns nil for a finding that no known fault explains.

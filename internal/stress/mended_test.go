@@ -80,9 +80,11 @@ var mendedStories = []string{
 	"seed=6 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9,old-volume@0:0-0",
 	// A site that was put back into site_peers wrote all its keys anew.
 	"seed=11 setup=two-sites apps=carts,products fill=40% events=unpeer@0:1-9",
-	// A site took a partition, or its backlog, at once.
+	// A site took a partition or a collection, or its backlog, at once.
 	"seed=2 setup=two-sites apps=loader tags=hot fill=100% when=at-limit events=add-site@0:0-1",
 	"seed=381530 setup=two-sites max_memory=320MiB shards=8 apps=articles value=10B tags=hot fill=100% events=cut@3:0-11",
+	"seed=2 setup=two-sites apps=carts,orders,queue value=10KB collections=few fill=100% when=at-limit events=add-site@0:0-1",
+	"seed=3 setup=two-sites apps=carts,presence value=10B collections=few fill=100% events=cut@0:0-7,old-volume@1:8-9",
 	// Sites that were cut off took the sum of their writes.
 	"seed=7 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9",
 	// A restored site that has made many new keys in one shard.
