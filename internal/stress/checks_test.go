@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 )
@@ -57,22 +56,8 @@ func (w *world) requireAgreement() bool {
 	if w.has(exceptions[fullCopy].in) && storedBytes > tightDiskBytes/9 && w.await(*patience/4, w.agreement) != nil {
 		w.addDiskSpace()
 	}
-	if w.has(exceptions[fullSite].in) && w.addedBytes.Load() == 0 {
-		var isFull bool
-		if w.await(*patience, func() error {
-			if isFull = slices.ContainsFunc(w.members(), (*server).refusesPeers); isFull {
-				return nil
-			}
-			return w.agreement()
-		}) == nil && isFull {
-			w.addMemory()
-		}
-	}
+	w.addMemoryUnless(w.agreement)
 	return w.require(copiesDiffer, w.agreement)
-}
-
-func (s *server) refusesPeers() bool {
-	return strings.Contains(fmt.Sprint(s.ask("CRDT.STATUS").Value), "has reached max_memory")
 }
 
 // checkData applies laws 1 and 2 to each dataset, and law 3 to each disk.

@@ -83,10 +83,12 @@ var mendedStories = []string{
 	// A site took a partition or a collection, or its backlog, at once.
 	"seed=2 setup=two-sites apps=loader tags=hot fill=100% when=at-limit events=add-site@0:0-1",
 	"seed=381530 setup=two-sites max_memory=320MiB shards=8 apps=articles value=10B tags=hot fill=100% events=cut@3:0-11",
-	"seed=2 setup=two-sites apps=carts,orders,queue value=10KB collections=few fill=100% when=at-limit events=add-site@0:0-1",
+	"seed=2 setup=two-sites apps=carts,orders value=10KB collections=few fill=100% when=at-limit events=add-site@0:0-1",
 	"seed=3 setup=two-sites apps=carts,presence value=10B collections=few fill=100% events=cut@0:0-7,old-volume@1:8-9",
 	// Sites that were cut off took the sum of their writes.
 	"seed=7 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9",
+	"seed=947506 setup=two-sites disk=tight apps=embeddings,orders value=10KB collections=many fill=400% when=while-building " +
+		"events=full-disk@0:6-6,add-site@1:0-6,cut@0:3-5 then=refill",
 	// A restored site that has made many new keys in one shard.
 	"seed=381530 setup=two-sites shards=8 apps=articles value=10B tags=hot fill=100% events=old-volume@3:4-8",
 	// A refusal inside the array of BF.INSERT, which is no acknowledgement.

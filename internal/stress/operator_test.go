@@ -3,6 +3,7 @@
 package stress
 
 import (
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -216,10 +217,27 @@ func (w *world) addDiskSpace() {
 	}
 }
 
-// addMemory is for sites that have each accepted writes up to their limits.
-func (w *world) addMemory() {
-	w.addedBytes.Store(int64(len(w.sites)-1) * w.memoryBytes())
-	for _, s := range w.members() {
-		w.tell(s, "CONFIG", "SET", "maxmemory", itoa(int(w.limitBytes())))
+// addMemoryUnless waits for a condition. If a site says first that it has no memory for the writes of the others, the operator raises all limits.
+func (w *world) addMemoryUnless(holds func() error) {
+	if !w.has(exceptions[fullSite].in) || w.addedBytes.Load() > 0 {
+		return
 	}
+	isFull := false
+	_ = w.await(*patience, func() error { // the caller reports a condition that does not hold
+		err := holds()
+		if isFull = err != nil && slices.ContainsFunc(w.members(), (*server).refusesPeers); isFull {
+			return nil
+		}
+		return err
+	})
+	if isFull {
+		w.addedBytes.Store(int64(len(w.sites)-1) * w.memoryBytes())
+		for _, s := range w.members() {
+			w.tell(s, "CONFIG", "SET", "maxmemory", itoa(int(w.limitBytes())))
+		}
+	}
+}
+
+func (s *server) refusesPeers() bool {
+	return strings.Contains(fmt.Sprint(s.ask("CRDT.STATUS").Value), "has reached max_memory")
 }

@@ -40,6 +40,7 @@ func (w *world) recover() bool {
 		}
 		return s.ready()
 	})
+	w.addMemoryUnless(serves)
 	return w.require(staysDown, serves)
 }
 
