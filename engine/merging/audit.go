@@ -101,7 +101,7 @@ func (p *partition) auditedSum() *runningSum {
 
 // sumKey adds a key to a sum, now or when its value has been read from disk.
 func (a *audit) sumKey(k *key, sum *runningSum) {
-	if e := k.shallowEntry(); e.Exists() && e.IsStub() {
+	if e := k.shallowEntry(); e.Exists() && e.IsStub() && !k.mayDiffer(e) {
 		a.postpone(k, e)
 	} else {
 		sum.add(typeOf(e), k.sumOf(e, nil))
@@ -139,7 +139,9 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 		}
 		if !repeats && d.last.changes == p.changes && d.last.sum == sum && (d.changes != p.changes || d.sum != sum) {
 			d.seen, d.sum, d.gated, d.changes = append(d.seen[:0], p.seen...), sum, p.audited.gated, p.changes
-			d.published++
+			if d.published++; d.gated[gateCount-1] != 0 {
+				b.levels.sketched.Add(p.number)
+			}
 		}
 		d.last.changes, d.last.sum = p.changes, sum
 	}
@@ -169,6 +171,8 @@ func mix(a, b uint64) uint64 {
 func (k *key) sumOf(e keyspace.Entry, bench *shard.Bench) (sum uint64) {
 	switch {
 	case !e.Exists():
+	case k.mayDiffer(e):
+		sum = k.sumOfRecord(e) + k.sumOfJournal()
 	case e.IsStub():
 		k.shard.PreviewNow(e, auditBytesMax, auditMembersMax, func(p *shard.Preview) (err error) {
 			sum, err = k.sumPreview(e, p, bench)
@@ -182,6 +186,9 @@ func (k *key) sumOf(e keyspace.Entry, bench *shard.Bench) (sum uint64) {
 	}
 	return sum
 }
+
+// mayDiffer reports whether sites that agree may have different contents in a value, so that a sum leaves the content out.
+func (k *key) mayDiffer(e keyspace.Entry) bool { return journalOf(e.Type()) != nil && !k.sumsAsOlder }
 
 func (k *key) sumOfRecord(e keyspace.Entry) uint64 {
 	return mix(mix(mix(k.reader.FirstHash, uint64(k.database)), uint64(e.Type())), uint64(e.Deadline()))

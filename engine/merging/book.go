@@ -41,10 +41,14 @@ type Book struct {
 	ignoresLateWrites bool
 	// neverDirect has all keys merged, without direct.go. Only tests set it, to compare the two.
 	neverDirect bool
+	// During a step of a Digester, sumsJournals adds journals to the sums of keys, or sumsAsOlder makes those the sums of a site below dotsLevel.
+	sumsJournals, sumsAsOlder bool
 	// waveBytes replaces the bound of waves.go unless it is 0. Only tests set it, to have waves with few keys.
 	waveBytes int
 	// atomicBytes does the same for steps.go.
 	atomicBytes int
+	// journalEntriesMax replaces the bound of journal.go unless it is 0. Only tests set it.
+	journalEntriesMax int
 	// isCache says that the site evicts keys: see unsent.go. catchUpLeft counts down from catchUpSteps.
 	isCache     bool
 	catchUpLeft int

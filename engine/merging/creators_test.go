@@ -30,7 +30,7 @@ var creators = strings.Split(`SET k 1,SETNX k 1,SETEX k 100 1,PSETEX k 100000 1,
 
 // noCreators may need memory, but only for a key that exists. Those of cuckoo filters are refused at a site.
 var noCreators = strings.Fields("LPUSHX RPUSHX LINSERT LSET PFDEBUG XIDMPRECORD XSETID JSON.STRAPPEND JSON.ARRAPPEND JSON.ARRINSERT " +
-	"BF.WRITE CMS.INCRBY CMS.MERGE CMS.WRITE TOPK.ADD TOPK.INCRBY TDIGEST.ADD TDIGEST.RESET " +
+	"BF.ADDHASHES BF.WRITE CMS.INCRBY CMS.MERGE CMS.WRITE TOPK.ADD TOPK.INCRBY TDIGEST.ADD TDIGEST.RESET " +
 	"CF.RESERVE CF.ADD CF.ADDNX CF.INSERT CF.INSERTNX CF.LOADCHUNK")
 
 // Site 2 has not heard of a key, whose deadline at site 1 has passed, and creates it. Both sites end with what site 2

@@ -30,6 +30,8 @@ func (b *Book) NewDigester(partitions PartitionSet) *Digester {
 // Step needs the turn. While there is more, Read and Step have to follow.
 func (d *Digester) Step() (more bool, err error) {
 	b, a := d.book, &d.audit
+	b.sumsJournals, b.sumsAsOlder = true, b.hasOlderPeer()
+	defer func() { b.sumsJournals, b.sumsAsOlder = false, false }()
 	switch {
 	case b.shard.Scribe() != shard.Scribe(b):
 		return false, errBookEnded

@@ -49,7 +49,8 @@
 // insert an entry before the last. A SET that conflicts with nothing needs no join (direct.go).
 //
 // A consumer group is sent with its acknowledgements, and delivers the other entries wherever they arrive (acks.go, late.go).
-// A JSON document merges by path (document.go). Each type is kept from the sites that cannot read it (levels.go).
+// A JSON document merges by path (document.go). A Bloom filter, a top-k list and a t-digest merge by a journal of
+// additions, which each site applies to its own value (journal.go). Each type is kept from the sites that cannot read it (levels.go).
 //
 // What the data cannot show becomes a change of the merging site, so the ledger hides nothing (merge.go). When sites
 // have given a key different types, the content of the losing type is removed. A key that has expired elsewhere, but

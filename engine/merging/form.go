@@ -17,8 +17,14 @@ type form struct {
 	shape datatype.ShapeID
 }
 
+// journalShape stands for the shape of a value with a journal, which merges with that of any other.
+var journalShape = datatype.ShapeID(bytes.Repeat([]byte{0xff}, len(datatype.ShapeID{})))
+
 func formOf(member []byte) form {
 	t := kindOf(member).Type()
+	if kindOf(member).Role != datatype.NoRole {
+		return form{t.ID, journalShape}
+	}
 	if t.Members.ShapeID == nil {
 		return form{id: t.ID}
 	}
@@ -50,7 +56,9 @@ func (f form) outranks(other form) bool {
 // shownForm is the form of the data, which has a type.
 func (k *key) shownForm(id object.Type) form {
 	f := form{id: id}
-	if f.hasShape() {
+	if k.isJournaled(id) {
+		f.shape = journalShape
+	} else if f.hasShape() {
 		v, _ := k.value(id)
 		f.shape = datatype.Of(id).Members.ShapeID(v)
 	}
@@ -125,7 +133,7 @@ func (k *key) keepsAlive(c *change, complete bool) bool {
 // lacksShape reports whether a member needs a shape that is not among the changes, or that goes.
 func (k *key) lacksShape(member []byte) bool {
 	members := &kindOf(member).Type().Members
-	if members.ShapeID == nil {
+	if members.ShapeID == nil || kindOf(member).Role != datatype.NoRole {
 		return false
 	}
 	name := [1 + len(datatype.ShapeID{})]byte(member)

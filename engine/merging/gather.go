@@ -33,7 +33,7 @@ func (k *key) appendNews(dst []byte, names []named, seen ledger.Vector) []byte {
 	}
 	h.Clears, k.command = h.Clears[:0], k.command[:0]
 	for _, n := range names {
-		k.command = append(k.command, n.member)
+		k.command = k.withAnchor(k.command, n.member)
 	}
 	return k.appendMembers(k.appendHead(dst, someMembers), k.command, seen)
 }
@@ -101,7 +101,12 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 	const countBytes = 5
 	at, n, p := len(dst), 0, &k.place
 	dst = append(dst, make([]byte, countBytes)...)
-	reissued := false
+	reissued, hasFilter := false, false
+	if k.to.level < dotsLevel {
+		if dst, n = k.appendOlderForm(dst, names, seen); n > 0 {
+			names = nil
+		}
+	}
 	for _, name := range names {
 		seen := seen
 		if k.to.mayBeAhead && name[0] == datatype.TagGroup {
@@ -110,7 +115,9 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 		if k.loadMember(name, p); seen != nil && p.Within(seen) || k.to.cannotRead(name) {
 			continue
 		}
-		if p.Fill(k.shown(name), k.partition.horizon.Settled, kindOf(name).Rule); p.IsZero() {
+		if isJournalEntry(name) && !p.IsZero() {
+			hasFilter = hasFilter || k.attachFilter(name, p)
+		} else if p.Fill(k.shown(name), k.partition.horizon.Settled, kindOf(name).Rule); p.IsZero() {
 			continue
 		}
 		if k.to.level < dotsLevel {

@@ -62,6 +62,7 @@ type key struct {
 	// benched stands in for the data while that is on disk: see sumPreview.
 	benched  *shard.Collection
 	document openDocument
+	journal  journalMerge
 	// to is who the key is gathered for.
 	to recipient
 }
@@ -272,7 +273,7 @@ func (k *key) replaceMember(name []byte, p *ledger.Place, packed []byte) {
 
 // storeMember stores a place, abridged.
 func (k *key) storeMember(name []byte, p *ledger.Place) {
-	if p.Within(k.partition.horizon.Settled) {
+	if p.IsZero() || p.Within(k.partition.horizon.Settled) && kindOf(name).Role == datatype.NoRole {
 		k.dropMembers(name)
 		return
 	}
@@ -338,6 +339,9 @@ func (k *key) notedNames(names [][]byte) [][]byte {
 
 // shownNames appends those of the members that the data has.
 func (k *key) shownNames(names [][]byte) [][]byte {
+	if k.isJournaled(typeOf(k.entry())) { // the ledger has all
+		return names
+	}
 	k.eachShown(func(name []byte, _ ledger.Value) {
 		if k.piece.has(name) {
 			names = append(names, k.keep(name))

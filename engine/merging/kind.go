@@ -62,5 +62,5 @@ func fits(name []byte, p *ledger.Place) bool {
 			return false
 		}
 	}
-	return (kind.Counter || len(p.Runs) == 0) && (kind.ValidName == nil || kind.ValidName(name[1:]))
+	return (kind.Counter || len(p.Runs) == 0) && (kind.ValidName == nil || kind.ValidName(name[1:])) && (kind.Role < datatype.Base || entryFits(name, p))
 }

@@ -48,7 +48,7 @@ func levelOf(t object.Type) int {
 
 // cannotRead reports whether a member is of a type that is above the recipient's level. The head has no name.
 func (to *recipient) cannotRead(member []byte) bool {
-	return to.level < lastGatedLevel && len(member) > 0 && kindOf(member).Type().Level > to.level
+	return to.level < dotsLevel && len(member) > 0 && (kindOf(member).Type().Level > to.level || kindOf(member).Role != datatype.NoRole)
 }
 
 // levels are what a Book knows of other sites' feature levels.
@@ -58,6 +58,8 @@ type levels struct {
 	peers []int
 	// Invariant: a partition that a gate withholds is withheld by the higher gates too.
 	gates [gateCount]gate
+	// sketched are the partitions whose digests have types of lastGatedLevel. A site below dotsLevel sums some of those otherwise.
+	sketched PartitionSet
 }
 
 // A gate is the state of one level.
@@ -77,8 +79,11 @@ func (l *levels) each(yield func(level int, g *gate) bool) {
 	}
 }
 
-// withholds reports whether sites may lack values of a partition whose types are within a level.
+// withholds reports whether sites may lack values of a partition whose types are within a level, or sum them otherwise.
 func (l *levels) withholds(partition, level int) bool {
+	if level == lastGatedLevel && l.sketched.Has(partition) {
+		return true
+	}
 	return level >= documentLevel && l.gates[min(level, lastGatedLevel)-documentLevel].withheld.Has(partition)
 }
 

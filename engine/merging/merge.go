@@ -89,6 +89,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if k.missesReissued(in, &x) {
 		x.whole, x.Mine = true, nil
 	}
+	journaled := k.alignForm(in, &x)
 	e := k.entry()
 	was, deadline := typeOf(e), deadlineOf(e)
 	cleared := in.all && (x.isDivided() || !x.Mine.HasAll(in.head.Clears))
@@ -108,13 +109,13 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		if i%membersAhead == 0 {
 			k.prefetchMembers(in.members[i:min(i+membersAhead, len(in.members))])
 		}
-		if m := &in.members[i]; (x.whole || cleared || !m.place.Within(k.seenBy(m.name, &x))) && !isInner(m.name) && x.piece.has(m.name) {
+		if m := &in.members[i]; (x.whole || cleared || !m.place.Within(k.seenBy(m.name, &x))) && !isNested(m.name) && x.piece.has(m.name) {
 			k.mergeMember(k.change(m.name), &m.place, &x)
 		}
 	}
 	// Those that it does not have are gone, unless it has not seen them.
 	isPiece := x.piece != piece{}
-	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON || isPiece || x.varies && len(in.members) > 0 || in.keepsAny(x.Mine))
+	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON || was == journaled || isPiece || x.varies && len(in.members) > 0 || in.keepsAny(x.Mine))
 	if cleared && !complete && k.hasOnlyClearedNotes(x.Theirs) {
 		k.drop(membersTable)
 	} else if x.whole || cleared {
@@ -151,6 +152,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if text.touched {
 		k.storeHead()
 	}
+	k.joinJournal(in, &x, journaled, is, (x.whole || cleared) && x.piece.hasHead())
 	var plan rootPlan
 	if was == object.JSON || is == object.JSON {
 		plan = k.planRoot(in, &x, was, is)
@@ -333,7 +335,7 @@ func (k *key) hasOnlyClearedNotes(seen ledger.Vector) (only bool) {
 
 // extend adds the changes of all members that the ledger has, or the data too, and calls f with each that is new.
 func (k *key) extend(withData bool, f func(*change)) {
-	names := slices.DeleteFunc(k.notedNames(nil), isInner)
+	names := slices.DeleteFunc(k.notedNames(nil), isNested)
 	if withData {
 		names = k.shownNames(names)
 	}

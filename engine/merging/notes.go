@@ -38,6 +38,7 @@ type note struct {
 	members []memberNote
 	bytes   []byte // backs them
 	counts  bool
+	journal journalNote
 	// groups are the states that those of a stream had, by name, and lastID is that of the stream. acked has all entries that the
 	// command has acknowledged, unless it is zero.
 	groups map[string]groupState
@@ -175,7 +176,8 @@ func (ns *notes) add(deed shard.Deed, database int, key []byte, hash uint64, e k
 func (ns *notes) forget() {
 	for _, n := range ns.all[:ns.count] {
 		n.members, n.bytes, n.groups = n.members[:0], n.bytes[:0], nil
-		if cap(n.members) > noteMembersKept || cap(n.bytes)+cap(n.key) > noteBytesKept {
+		n.journal = journalNote{Additions: datatype.Additions{Bytes: n.journal.Bytes[:0]}}
+		if cap(n.members) > noteMembersKept || cap(n.bytes)+cap(n.key)+cap(n.journal.Bytes) > noteBytesKept {
 			*n = note{}
 		}
 	}

@@ -39,6 +39,7 @@ func (k *key) record(n *note) {
 		e = k.entry()
 	}
 	switch {
+	case n.deed != shard.Times && k.recordJournalEdit(n, e):
 	case n.deed == shard.Edits && n.was == object.JSON:
 		k.recordNodes(n)
 	case n.deed == shard.Edits || n.emptied:
@@ -86,7 +87,7 @@ func (k *key) recordValue(n *note, e keyspace.Entry) {
 	case n.was == object.String || expiredAt != 0: // whatever the type: this tombstone outlasts the deadlines of the key's next life
 		k.set(&k.loadHead().Text, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: expiredAt})
 	}
-	if e.Exists() {
+	if e.Exists() && !k.beginJournal(n, e.Type()) {
 		k.writeMembers(n.counts)
 	}
 }
@@ -181,6 +182,8 @@ func (k *key) rewrite() {
 	}
 	if e.IsString() {
 		k.set(&h.Text, ledger.Write{Dot: k.dot(), State: ledger.Shown})
+	} else if k.isJournaled(e.Type()) {
+		k.rebase(e.Type())
 	} else {
 		k.dropPack()
 		if _, placed := k.positionList(); datatype.Of(e.Type()).Members.Positioned && placed == 0 {

@@ -55,7 +55,9 @@ func (k *key) show(text *change, was, is object.Type, wiped bool, deadline int64
 			k.changes[i].was = ledger.Value{}
 		}
 	}
-	if is != object.None {
+	if k.journal.isDue {
+		k.showJournal(is)
+	} else if is != object.None {
 		datatype.Of(is).Members.Apply(&k.merger, k.differences(text, is, deadline))
 	}
 	switch e := k.entry(); {

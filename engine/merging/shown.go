@@ -22,7 +22,11 @@ func (k *key) shown(name []byte) ledger.Value {
 		return k.shownOf(&n)
 	}
 	t := kindOf(name).Type()
-	if v, ok := k.value(t.ID); ok {
+	if role := kindOf(name).Role; role != datatype.NoRole || k.isJournaled(t.ID) {
+		if role == datatype.Anchor && typeOf(k.entry()) == t.ID && k.isJournaled(t.ID) {
+			return ledger.Value{Exists: true, Bytes: k.shape(t.ID)}
+		}
+	} else if v, ok := k.value(t.ID); ok {
 		return t.Members.Get(&k.merger, v, name)
 	}
 	return ledger.Value{}

@@ -10,8 +10,17 @@ import (
 	"hyperkv/shard"
 )
 
-// showSketch has all of a value of package sketch.
+// showSketch has all that sites agree on of a value of package sketch. A t-digest's centroids may differ, as may the counts of a top-k list, and a
+// Bloom filter's false positives.
 func (s *site) showSketch(key string) string {
+	switch t := s.ask("TYPE", key); t {
+	case "TDIS-TYPE":
+		return fmt.Sprint(t, " ", s.observations(key), " from ", s.ask("TDIGEST.MIN", key), " to ", s.ask("TDIGEST.MAX", key))
+	case "TopK-TYPE":
+		return t + " " + s.ask("TOPK.INFO", key)
+	case "MBbloom--":
+		return t
+	}
 	return fmt.Sprintf("%s %x", s.ask("TYPE", key), shard.Hash([]byte(s.ask("DUMP", key))))
 }
 
@@ -19,14 +28,14 @@ func TestSketchesMerge(t *testing.T) {
 	const everywhere = "; sync; 1 ASK; 2 ASK; 3 ASK"
 	for name, c := range map[string]struct{ shared, apart, ask string }{
 		"bits are united":         {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k c d; 3 BF.ADD k e", "BF.MEXISTS k a b c d e f → [t t t t t f]"},
-		"items add up":            {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k b c", "BF.CARD k → 4"},
+		"items add up":            {"BF.ADD k a", "1 BF.ADD k b; 2 BF.MADD k b c", "BF.CARD k → 3"},
 		"both create":             {"SET l v", "1 BF.ADD k a; 2 BF.RESERVE k 0.01 100; 2 BF.ADD k b", "BF.MEXISTS k a b → [t t]"},
 		"both grow":               {"BF.RESERVE k 0.0001 2", "1 BF.MADD k a b c; 2 BF.MADD k d e f g h i j", "BF.MEXISTS k a c d j z → [t t t t f]"},
-		"the larger shape":        {"SET l v", "1 BF.INSERT k CAPACITY 900 ITEMS a; 2 BF.ADD k b", "BF.MEXISTS k a b → [t f]"},
-		"the larger, later":       {"SET l v", "1 BF.ADD k a; 2 BF.INSERT k CAPACITY 900 ITEMS b", "BF.MEXISTS k a b → [f t]"},
-		"a larger replacement":    {"BF.ADD k a; 1 BF.INSERT l CAPACITY 900 ITEMS b", "1 RENAME l k; 2 BF.ADD k c; 3 BF.ADD k d", "BF.MEXISTS k a b → [f t]"},
+		"the larger shape":        {"SET l v", "1 BF.INSERT k CAPACITY 900 ITEMS a; 2 BF.ADD k b", "BF.MEXISTS k a b → [t t]"},
+		"the larger, later":       {"SET l v", "1 BF.ADD k a; 2 BF.INSERT k CAPACITY 900 ITEMS b", "BF.MEXISTS k a b → [t t]"},
+		"a larger replacement":    {"BF.ADD k a; 1 BF.INSERT l CAPACITY 900 ITEMS b", "1 RENAME l k; 2 BF.ADD k c; 3 BF.ADD k d", "BF.MEXISTS k a b c d → [f t t t]"},
 		"the higher type":         {"SET l v", "1 BF.INSERT k CAPACITY 900 ITEMS a; 2 CMS.INITBYDIM k 1 1", "CMS.QUERY k a → [0]"},
-		"two shapes and a type":   {"SET l v", "1 BF.INSERT k CAPACITY 900 ITEMS a; 2 HSET k f v; 3 BF.ADD k b", "BF.MEXISTS k a b → [t f]"},
+		"two shapes and a type":   {"SET l v", "1 BF.INSERT k CAPACITY 900 ITEMS a; 2 HSET k f v; 3 BF.ADD k b", "BF.MEXISTS k a b → [t t]"},
 		"two shapes and a sketch": {"SET l v", "1 BF.INSERT k CAPACITY 900 ITEMS a; 2 CMS.INITBYDIM k 1 1; 3 BF.ADD k b", "CMS.QUERY k a → [0]"},
 		"two shapes and a string": {"SET l v", "1 CMS.INITBYDIM k 9 3; 1 CMS.INCRBY k a 1; 2 SET k v; 3 CMS.INITBYDIM k 2 2", "CMS.QUERY k a → [1]"},
 		"a known item beats DEL":  {"BF.INSERT k CAPACITY 100000 ITEMS a b", "1 BF.ADD k a; 2 DEL k", "BF.MEXISTS k a b → [t f]"},
@@ -45,9 +54,21 @@ func TestSketchesMerge(t *testing.T) {
 		"the larger dimensions":  {"SET l v", "1 CMS.INITBYDIM k 9 3; 1 CMS.INCRBY k a 1; 2 CMS.INITBYDIM k 12 2", "CMS.INFO k → [width 9 depth 3 count 1]"},
 		"dimensions of one size": {"SET l v", "1 CMS.INITBYDIM k 9 2; 2 CMS.INITBYDIM k 2 9", "CMS.INFO k → [width 9 depth 2 count 0]"},
 
-		"the later list":     {"TOPK.RESERVE k 2", "1 TOPK.ADD k a; 2 TOPK.ADD k b", "TOPK.LIST k → [b]"},
-		"the later digest":   {"TDIGEST.CREATE k; 1 PEXPIREAT k 1800000050000", "2 TDIGEST.ADD k 1 2; 1 TDIGEST.ADD k 5", "TDIGEST.MIN k → 5"},
-		"a digest beats DEL": {"TDIGEST.CREATE k; 1 TDIGEST.ADD k 1", "1 TDIGEST.ADD k 5; 2 DEL k", "TDIGEST.MIN k → 1"},
+		"lists add up":               {"TOPK.RESERVE k 2 50 4 0.9; 1 TOPK.ADD k a", "1 TOPK.ADD k a; 2 TOPK.ADD k b a; 3 TOPK.INCRBY k b 7", "TOPK.LIST k WITHCOUNT → [b 8 a 3]"},
+		"the longer list":            {"SET l v", "1 TOPK.RESERVE k 3 50 4 0.9; 1 TOPK.ADD k a; 2 TOPK.RESERVE k 1; 2 TOPK.ADD k b b", "TOPK.LIST k WITHCOUNT → [b 2 a 1]"},
+		"observations add up":        {"TDIGEST.CREATE k; 1 PEXPIREAT k 1800000050000", "2 TDIGEST.ADD k 1 2; 1 TDIGEST.ADD k 5", "TDIGEST.BYRANK k 0 1 2 3 → [1 2 5 inf]"},
+		"both create a digest":       {"SET l v", "1 TDIGEST.CREATE k; 1 TDIGEST.ADD k 1; 2 TDIGEST.CREATE k COMPRESSION 200; 2 TDIGEST.ADD k 2", "TDIGEST.BYRANK k 0 1 2 → [1 2 inf]"},
+		"an observation beats DEL":   {"TDIGEST.CREATE k; 1 TDIGEST.ADD k 1", "1 TDIGEST.ADD k 5; 2 DEL k", "TDIGEST.BYRANK k 0 1 → [5 inf]"},
+		"an observation beats RESET": {"TDIGEST.CREATE k; 1 TDIGEST.ADD k 1", "1 TDIGEST.ADD k 5; 2 TDIGEST.RESET k; 2 TDIGEST.ADD k 7", "TDIGEST.BYRANK k 0 1 2 → [5 7 inf]"},
+		"digests are rolled up": {"TDIGEST.CREATE k; 1 TDIGEST.ADD k 1; 1 TDIGEST.CREATE l; 1 TDIGEST.ADD l 2",
+			"1 TDIGEST.MERGE k 1 l; 2 TDIGEST.ADD l 3; 2 TDIGEST.MERGE k 1 l", "TDIGEST.BYRANK k 0 1 2 3 4 → [1 2 2 3 inf]"},
+		"the later of two overrides": {"TDIGEST.CREATE k; 1 TDIGEST.ADD k 1; 1 TDIGEST.CREATE l; 1 TDIGEST.ADD l 2",
+			"1 TDIGEST.MERGE k 1 l OVERRIDE; 2 TDIGEST.ADD l 3; 2 TDIGEST.MERGE k 1 l OVERRIDE; 3 TDIGEST.ADD k 4", "TDIGEST.BYRANK k 0 1 2 3 → [2 3 4 inf]"},
+		"a longer life keeps a digest": {"TDIGEST.CREATE k; 1 TDIGEST.ADD k 1; 1 PEXPIRE k 500", "1 PERSIST k; wait 600; expire 2", "TDIGEST.BYRANK k 0 1 → [1 inf]"},
+		"a longer life keeps a filter": {"BF.ADD k a; 1 PEXPIRE k 500", "1 PERSIST k; 1 BF.ADD k b; wait 600; expire 2", "BF.MEXISTS k a b → [t t]"},
+		"a late observation":           {"TDIGEST.CREATE k; 1 TDIGEST.ADD k 1", "1 PEXPIRE k 5; wait 10; expire 1; 2 TDIGEST.ADD k 2", "TDIGEST.BYRANK k 0 1 → [2 inf]"},
+		"a full filter takes more":     {"BF.RESERVE k 0.0001 2 NONSCALING", "1 BF.MADD k a b; 2 BF.MADD k c d", "BF.MEXISTS k a b c d → [t t t t]"},
+		"two replaced filters":         {"BF.ADD l a", "1 BF.ADD l b; 1 COPY l k; 2 BF.INSERT k CAPACITY 900 ITEMS c; 2 COPY k l REPLACE; 2 RENAME l k", "BF.MEXISTS k a b c z → [t t t f]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, deliver := range deliveries {
@@ -66,6 +87,19 @@ func TestSiteSharesItsCuckooFiltersAndRefusesTheirWrites(t *testing.T) {
 	w := newWorld(t, 1, 2, "k", "{k}old")
 	w.sites[0].convert("CF.ADD {k}old a")
 	w.tells("sync; 2 RENAME {k}old k; sync; 1 CF.EXISTS k a → t; 1 CF.ADD k b → " + refusal + "; 2 CF.DEL k a → " + refusal + "; 2 CF.RESERVE {k}old 9 → " + refusal)
+	w.finish()
+}
+
+func TestSiteThatAwaitsItsCopyCreatesNoCountMinSketch(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	w.tells("1 CMS.INITBYDIM k 9 2; 1 CMS.INCRBY k a 5; settle")
+	emptied := w.sites[1]
+	emptied.restoreTo(0)
+	emptied.each(func(b *Book) { b.ExpectCopy(true) })
+	if reply := emptied.do("CMS.INITBYDIM", "k", "99", "2"); !strings.HasPrefix(reply, "LOADING") {
+		t.Errorf("before the copy: %s", reply)
+	}
+	w.tells("sync; 2 CMS.QUERY k a → [5]")
 	w.finish()
 }
 

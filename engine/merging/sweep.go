@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard/ledger"
 )
 
@@ -90,11 +91,14 @@ func (s *sweeps) keptBytesFor(dataBytes int64) int64 {
 
 func (b *Book) sweepNote(p *partition, n *noted) {
 	s := &b.sweeps
-	if n.forgotten = n.within(p.horizon.Settled); n.forgotten {
+	if n.forgotten = n.within(p.horizon.Settled) && (n.member == nil || kindOf(n.member).Role == datatype.NoRole); n.forgotten {
 		return
 	}
 	if !n.within(p.horizon.Stable) {
 		s.current.waiting++
+		return
+	}
+	if b.sweepAddition(n) {
 		return
 	}
 	var needsKey bool
@@ -153,7 +157,9 @@ func trimHead(h *ledger.Head, isAway func(site uint8) bool) (trimmed bool) {
 // trim stores what is left of a stable member, or of the head if there is no name.
 func (k *key) trim(member []byte) {
 	written, isAway := k.sweeps.written, func(site uint8) bool { return k.isAway(k.partition, site) }
-	if member != nil {
+	if member != nil && isJournalEntry(member) {
+		k.foldStable(member)
+	} else if member != nil {
 		k.loadMember(member, &k.place)
 		k.place.Trim(kindOf(member).Rule, isAway)
 		k.storeMember(member, &k.place)

@@ -72,6 +72,8 @@ type world struct {
 	waveBytes   int  // see Book.waveBytes
 	atomicBytes int  // see Book.atomicBytes
 	grows       bool // sites may come
+	// journalEntriesMax is that of the Books.
+	journalEntriesMax int
 	// policy makes the sites caches, with more memory than they need: see evict.
 	policy    string
 	shardsMin int
@@ -208,7 +210,7 @@ func (s *site) start(before func()) {
 			s.fail("open: %v", err)
 		}
 		s.books[sh.Index].ignoresLateWrites, s.books[sh.Index].waveBytes = s.firstRelease, s.waveBytes
-		s.books[sh.Index].atomicBytes = s.atomicBytes
+		s.books[sh.Index].atomicBytes, s.books[sh.Index].journalEntriesMax = s.atomicBytes, s.journalEntriesMax
 	}
 	s.tellOfPeers()
 }

@@ -43,7 +43,7 @@ func filterCheck(l *workload, ask func(id int) command) func(*connection) error 
 				found[batch[i]] = !slices.ContainsFunc(got.Elems, func(v resp.Value) bool { return v.Int == 0 })
 			}
 		}
-		if l.world.has("sites") { // where a layer may be overfull, and bits outlive a flush beside those of a concurrent item
+		if l.world.has("sites") { // where a filter that is sent whole, or merges with 0.6.0, may keep items beyond a flush
 			ids = slices.DeleteFunc(ids, func(id int) bool { return found[id] })
 		}
 		l.judge(c.server, ids, found)

@@ -31,6 +31,8 @@ type Members struct {
 	// ShapeSize orders the shapes. Of two concurrent ones the larger stays, because by time each write to an old value would undo its
 	// replacement, and sites that go on writing would each remove the other's value.
 	ShapeSize func(id ShapeID) uint64
+	// Journal, if set, says how the type merges between sites that know journals. The other fields are then for older sites.
+	Journal *Journal
 	// Get returns one member of the collection, by its whole name. The bytes are from k.Room.
 	Get func(k *Merger, v Value, name []byte) ledger.Value
 	// Each shows all members of the collection to Visitor.Visit.
@@ -49,6 +51,8 @@ type MemberKind struct {
 	Tag byte
 	// Name is what CRDT.DEBUG calls such a member.
 	Name string
+	// Role is that in the type's Journal.
+	Role Role
 	// Rule chooses among concurrent writes.
 	Rule ledger.Rule
 	// Counter reports whether commands may increment such a member, so that the increments of all sites add up.

@@ -220,11 +220,21 @@ func (d description) appendBits(dst []object.Bit, number int, h itemHash) []obje
 }
 
 // add adds an item, unless the filter seems to have it. After an error nothing has changed.
+func (f *bloom) add(c *shard.Call, item []byte) (added bool, err error) {
+	h := f.description().hash(item)
+	// An item that is found goes into the journal too. The filter of another site may not find it, and a DEL there must not take it.
+	if added, err = f.addHash(c, h, false); err == nil && f.additions != nil {
+		f.additions.Bytes = h.append(f.additions.Bytes)
+	}
+	return added, err
+}
+
+// addHash is add for the hash of an item. overfills says that a filter which can have no more layers takes the item all the same.
 //
 // The item's bits in the last layer are located once, for testing and for setting. Locating is most of the work of BF.MADD.
-func (f *bloom) add(c *shard.Call, item []byte) (added bool, err error) {
+func (f *bloom) addHash(c *shard.Call, h itemHash, overfills bool) (added bool, err error) {
 	d := f.description()
-	h, last := d.hash(item), d.layers()-1
+	last := d.layers() - 1
 	itemBits, found := d.appendBits(make([]object.Bit, 0, usualHashesMax), last, h), last
 	if !f.body.HasBits(itemBits) {
 		found = f.layerWith(h, last)
@@ -236,10 +246,11 @@ func (f *bloom) add(c *shard.Call, item []byte) (added bool, err error) {
 		return false, nil
 	}
 	if l := d.layer(last); l.items() >= l.capacity() {
-		if err := f.grow(c, d.layers()+1); err != nil {
+		if err := f.grow(c, d.layers()+1); err == nil {
+			return f.addHash(c, h, overfills) // The new layer is empty, and has room.
+		} else if !overfills || err != errBloomFull && err != errCannotGrow && err != errTooLarge {
 			return false, err
 		}
-		return f.add(c, item) // The new layer is empty, and has room.
 	}
 	f.change()
 	f.announceItem(last, h)

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/datatype"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -60,7 +62,11 @@ var bloomFamily = engine.Family{Name: "bloom", Commands: []engine.Command{{
 	Quick: planner(planBloomChunk).isQuick, ValueBytes: planner(planBloomChunk).bodyBytes,
 	Summary: "Restores one chunk of BF.SCANDUMP.",
 	Since:   "1.0.0", Complexity: "O(N) with the size of the chunk, and for the first chunk of the filter", Syntax: "key iterator:integer data",
-}, writeCommand("BF.WRITE", bloomWrite)}}
+}, writeCommand("BF.WRITE", bloomWrite), {
+	Name: bloomAddHashes, Arity: 3, Run: bloomAddHashed, Flags: writes, Keys: updatedKey, Level: engine.AtLevel(topology.SeventhLevel),
+	Summary: "Internal: adds the items of another site to a Bloom filter, by their hashes.",
+	Since:   "HyperKV 0.7.0", Complexity: "O(K) for each item, with the number of hashes and layers", Syntax: "key hashes",
+}}}
 
 // errorRateMax is what a higher error rate counts as.
 const errorRateMax = 0.25
@@ -178,6 +184,11 @@ func bloomReserve(c *shard.Call) error {
 // openForAdding opens the command's filter, or creates it by the request, which is nil for the defaults.
 func (f *bloom) openForAdding(c *shard.Call, q *bloomRequest) (created bool, err error) {
 	c.Increments(c.Key())
+	defer func() {
+		if err == nil {
+			f.additions = datatype.AdditionsOf(c)
+		}
+	}()
 	if err = f.edit(c, object.Bloom, errNotFound); err == nil || err != errNotFound || q != nil && q.createsNone {
 		return false, err
 	}

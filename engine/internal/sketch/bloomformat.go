@@ -11,7 +11,7 @@ import (
 var bloomType = declaration{
 	id: object.Bloom, headerBytes: descriptionAt + firstLayerAt + layerSize, headerGrows: true,
 	module: &rdb.ModuleType{Name: "MBbloom--", Version: 4, OldestVersion: 1, NewestVersion: 4, Values: "Bloom filters"},
-	family: &bloomFamily, save: saveBloom, load: loadBloom, members: bloomParting.members,
+	family: &bloomFamily, save: saveBloom, load: loadBloom, members: bloomParting.members, journal: bloomJournal,
 }
 
 // In a file, a filter is its items, layers, options (from version 2 on) and expansion (from version 4 on). Each layer follows with its

@@ -49,6 +49,9 @@ func (plan planner) create(c *shard.Call, id object.Type, exists error) error {
 		return exists
 	}
 	b, err := plan(c.Args, c.Limits())
+	if err == nil && id == object.CountMin { // which would replace one with smaller dimensions
+		err = c.AbsenceRefusal(c.Key())
+	}
 	if err == nil {
 		err = new(value).create(c, id, b)
 	}

@@ -26,6 +26,8 @@ type declaration struct {
 	// load reads and checks those items. It passes the body to the loader, and returns the header.
 	load    func(m *rdb.ModuleReader, l *loader) (header fields, err error)
 	members func(d *declaration) datatype.Members
+	// journal is nil unless the type merges by one.
+	journal func(d *declaration) *datatype.Journal
 }
 
 // moduleName is what MODULE LIST calls the five types together.
@@ -53,9 +55,13 @@ func (d *declaration) declare() {
 	}
 	d.module.Check = func(m *rdb.ModuleReader) error { return d.module.Content(m, func([]byte) {}) }
 	d.module.Module, d.family.Module, d.module.Bounded = moduleName, moduleName, true
+	members := d.members(d)
+	if d.journal != nil {
+		members = members.WithJournal(d.journal(d))
+	}
 	datatype.Register(&datatype.Type{
 		ID: d.id, Kind: rdb.Module, Modules: []*rdb.ModuleType{d.module}, Level: topology.SixthLevel, Family: d.family,
-		Save: d.write, Digest: d.digest, Members: d.members(d),
+		Save: d.write, Digest: d.digest, Members: members,
 		Loader: func(b *datatype.Builder) datatype.Loader { return &loader{of: d, builder: b} },
 	})
 }

@@ -21,8 +21,9 @@
 //
 // # Between sites
 //
-// Bloom filters and count-min sketches merge part by part (parts.go). The other types merge as a whole, and the later value wins
-// (whole.go). That would lose items of a cuckoo filter, so a site refuses its writes.
+// Bloom filters, top-k lists and t-digests merge by a datatype.Journal (bloomjournal.go, topkjournal.go, tdigestjournal.go). Count-min sketches merge
+// part by part (parts.go). A cuckoo filter merges as a whole, and the later value wins (whole.go). That would lose items, so a site refuses its writes.
+// With a site of release 0.6.0, Bloom filters merge part by part too, and top-k lists and t-digests as a whole.
 //
 // Start with value.go and declare.go. Then read one type, such as bloom.go, bloomcommands.go and bloomformat.go.
 package sketch

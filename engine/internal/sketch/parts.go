@@ -97,10 +97,7 @@ func (v *value) announce(m memberID, old uint64) {
 }
 
 func (p *parting) members(d *declaration) datatype.Members {
-	open := func(stored datatype.Value) (v value) {
-		v.open(stored.Home, d.id)
-		return v
-	}
+	open := func(stored datatype.Value) value { return valueOf(stored, d.id) }
 	kinds := []datatype.MemberKind{
 		shapeKind: {Name: "shape", Rule: ledger.Greatest, Monotonic: true, ValidBytes: p.isShape},
 		totalKind: counterKind("total", math.MaxInt64),

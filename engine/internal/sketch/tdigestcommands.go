@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -155,6 +156,11 @@ func tDigestAdd(c *shard.Call) error {
 	if t.weight()+uint64(len(observations)) > weightMax {
 		return errWeightOverflow
 	}
+	if t.additions = datatype.AdditionsOf(c); t.additions != nil {
+		for _, x := range observations {
+			t.additions.Bytes = centroid{x, 1}.append(t.additions.Bytes)
+		}
+	}
 	t.add(observations)
 	return c.Reply.OK()
 }
@@ -205,7 +211,7 @@ func parseDigestMerge(args [][]byte) (q digestMerge, err error) {
 // TDIGEST.MERGE destination numkeys source [source ...] [COMPRESSION compression] [OVERRIDE]
 //
 // Without COMPRESSION, the result has the compression of the destination that it adds to, or else the highest of the sources. As in
-// Redis, the destination loses its deadline.
+// Redis, the destination loses its deadline. Between sites, a merge that keeps the destination and its compression is an addition.
 func tDigestMerge(c *shard.Call) error {
 	var t tDigest
 	opened := t.edit(c, object.TDigest, errNoTDigest)
@@ -216,7 +222,9 @@ func tDigestMerge(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
+	onlyAdds := false
 	if opened == nil && !q.overrides {
+		onlyAdds = q.compression == 0 || q.compression == t.compression()
 		q.sources, q.compression = append([][]byte{c.Key()}, q.sources...), cmp.Or(q.compression, t.compression())
 	}
 	var highest, weight uint64
@@ -230,13 +238,22 @@ func tDigestMerge(c *shard.Call) error {
 	}
 	sum := newDraft(cmp.Or(q.compression, highest))
 	defer sum.release()
-	for _, key := range q.sources {
+	var additions *datatype.Additions
+	if onlyAdds {
+		additions = datatype.AdditionsOf(c)
+	}
+	for i, key := range q.sources {
 		t.open(c.DB.OpenEntry(key, c.DB.Held(key)), object.TDigest)
 		source := t.draft()
-		sum.absorb(source)
+		if sum.absorb(source); additions != nil && i > 0 {
+			additions.Bytes = source.appendAdditions(additions.Bytes)
+		}
 		source.release()
 	}
-	return t.replace(c, sum)
+	if err = t.replace(c, sum); err != nil && additions != nil {
+		additions.Bytes = nil
+	}
+	return err
 }
 
 // absorb adds the observations of another draft, which it compresses.

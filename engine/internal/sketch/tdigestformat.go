@@ -15,7 +15,7 @@ import (
 var tDigestType = declaration{
 	id: object.TDigest, headerBytes: tDigestHeaderBytes,
 	module: &rdb.ModuleType{Name: "TDIS-TYPE", Values: "t-digests", Portable: compressTDigest},
-	family: &tDigestFamily, save: saveTDigest, load: loadTDigest, members: mergesWhole("tdigest", 'Q'),
+	family: &tDigestFamily, save: saveTDigest, load: loadTDigest, members: mergesWhole("tdigest", 'Q'), journal: tDigestJournal,
 }
 
 // In a file, a digest is its compression, least and greatest observation, capacity, merged and unmerged centroids, compressions,

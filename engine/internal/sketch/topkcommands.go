@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"hyperkv/engine"
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/murmur"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -103,12 +104,16 @@ func addToTopK(c *shard.Call, groupArgs int, incrementOf func(group [][]byte) (i
 			return errTooLarge
 		}
 	}
+	t.additions = datatype.AdditionsOf(c)
 	at, answered := c.Reply.Deferred(), 0
 	for group := range groups {
 		increment, ok := incrementOf(group)
 		if answered++; !ok {
 			c.Reply.Error(errTopKIncrement)
 			break
+		}
+		if t.additions != nil {
+			t.additions.Bytes = tally{item: group[0], count: uint64(increment)}.append(t.additions.Bytes)
 		}
 		if !t.add(group[0], uint32(increment), func(expelled []byte) { c.Reply.Bulk(expelled) }) {
 			c.Reply.Null()

@@ -12,7 +12,7 @@ import (
 var topKType = declaration{
 	id: object.TopK, trees: 2, headerBytes: topKHeaderBytes,
 	module: &rdb.ModuleType{Name: "TopK-TYPE", Values: "top-k lists"},
-	family: &topKFamily, save: saveTopK, load: loadTopK, members: mergesWhole("topk", 'T'),
+	family: &topKFamily, save: saveTopK, load: loadTopK, members: mergesWhole("topk", 'T'), journal: topKJournal,
 }
 
 // In a file, a list is k, width, depth and decay, the buckets, the entries, and then the item of each entry with a zero byte behind it.

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/rdb"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -30,6 +31,8 @@ type value struct {
 	observer object.MemberObserver
 	// announced has the members that the observer knows of.
 	announced map[memberID]bool
+	// additions is nil unless a site keeps a journal of what the command adds. The observer is then told nothing.
+	additions *datatype.Additions
 }
 
 // fields are bytes with little-endian numbers at known offsets.
@@ -51,6 +54,11 @@ func headerAt(id object.Type) int { return id.Layout().Trees * object.TreeStateB
 // open makes v a view of the value at h.
 func (v *value) open(h object.Home, id object.Type) {
 	v.home, v.id, v.body, v.header = h, id, object.OpenBlocks(h, id, 0), h.Root()[headerAt(id):]
+}
+
+func valueOf(stored datatype.Value, id object.Type) (v value) {
+	v.open(stored.Home, id)
+	return v
 }
 
 // read opens the value of a key for reading. It returns missing if there is no such key.
@@ -131,14 +139,15 @@ func (v *value) beginChange() {
 
 // observeAgain is change for a write that leaves the value of the command's first key as it is.
 func (v *value) observeAgain(c *shard.Call) {
-	if !v.changing && v.observer == nil {
+	if !v.changing && v.observer == nil && v.additions == nil {
 		v.observe(c.ObserveAgain(c.Key()))
 	}
 }
 
 // observe lets an observer, which may be nil, hear of the members that are written from now on.
 func (v *value) observe(observer object.MemberObserver) {
-	if v.observer, v.header = observer, v.home.Root()[headerAt(v.id):]; observer != nil {
+	if v.header = v.home.Root()[headerAt(v.id):]; observer != nil && v.additions == nil {
+		v.observer = observer
 		// The first member is the whole value or its shape. Each write names it, so that the write outlives a removal elsewhere.
 		observer.Member(&object.MemberChange{Fate: object.Changes, Member: object.ElementOf(v.appendShapeID(nil))})
 	}

@@ -28,7 +28,7 @@ func mergesWhole(name string, tag byte) func(*declaration) datatype.Members {
 			Apply: func(k *datatype.Merger, changes []datatype.Change) {
 				for _, c := range changes {
 					if c.Is.Exists {
-						k.Run(wordRestore, wordNoDeadline, c.Is.Bytes, wordReplace)
+						restore(k, c.Is.Bytes)
 					} else {
 						k.Run(wordDel)
 					}
@@ -36,6 +36,15 @@ func mergesWhole(name string, tag byte) func(*declaration) datatype.Members {
 			},
 		}
 	}
+}
+
+// restore gives the key of a merge the value of a payload.
+func restore(k *datatype.Merger, payload []byte) {
+	k.Run(wordRestore, wordNoDeadline, payload, wordReplace)
+}
+
+func (d *declaration) appendPayload(dst []byte, v datatype.Value) []byte {
+	return append(dst, d.payload(v)...)
 }
 
 // payload has all of a value's state. It is the same for a value that was restored from it.

@@ -62,3 +62,23 @@ func TestSitesTakeOnlySketchesThatTheyCanExchange(t *testing.T) {
 	agree(all...)
 	testkit.Expect(t, there, "(integer) "+strconv.Itoa(bystanders+2), "DBSIZE")
 }
+
+func TestSketchesKeepTheAdditionsOfAllSites(t *testing.T) {
+	const each = 200
+	all := startSites(t, 2)
+	all[0].await("OK", "TDIGEST.CREATE", "latency")
+	all[0].do("TOPK.RESERVE pages 2")
+	all[1].await("(integer) 2", "DBSIZE")
+	for i := range 2 * each {
+		s := all[i%2]
+		s.do("TDIGEST.ADD latency " + strconv.Itoa(i))
+		s.do("TOPK.ADD pages home")
+		s.do("BF.INSERT seen CAPACITY 1000 ERROR 1e-9 ITEMS " + strconv.Itoa(i))
+	}
+	for _, s := range all {
+		s.await("1) (integer) 400", "TDIGEST.RANK", "latency", "1000")
+		s.await("1) (integer) 400", "TOPK.COUNT", "pages", "home")
+		s.await("(integer) 400", "BF.CARD", "seen")
+	}
+	agree(all...)
+}
