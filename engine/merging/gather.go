@@ -108,7 +108,7 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 		}
 	}
 	for _, name := range names {
-		seen := seen
+		seen, kept := seen, k.kept
 		if k.to.mayBeAhead && name[0] == datatype.TagGroup {
 			seen = nil
 		}
@@ -133,7 +133,9 @@ func (k *key) appendMembers(dst []byte, names [][]byte, seen ledger.Vector) []by
 		if len(dst) > frameBytesMax && cap(dst)-len(dst) < len(dst)/16 { // append would leave four times a long frame as garbage
 			dst = longcopy.Grow(dst, min(len(dst), bufferBytesMax))
 		}
-		dst, n = p.Append(ledger.AppendBytes(dst, name)), n+1
+		if dst, n = p.Append(ledger.AppendBytes(dst, name)), n+1; isDivisible(name) {
+			k.release(kept)
+		}
 	}
 	for i := range countBytes {
 		dst[at+i] = byte(n>>(7*i)) | 0x80

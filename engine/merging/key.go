@@ -3,6 +3,7 @@ package merging
 import (
 	"bytes"
 	"slices"
+	"unsafe"
 
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/invariant"
@@ -96,6 +97,15 @@ func (k *key) room(n int) []byte {
 	at := len(k.kept)
 	k.kept = k.kept[:at+n]
 	return k.kept[at : at : at+n]
+}
+
+// release takes back the room that was given out since kept was as it is given.
+func (k *key) release(kept []byte) {
+	if unsafe.SliceData(kept) == unsafe.SliceData(k.kept) {
+		k.kept = kept
+	} else {
+		k.kept = k.kept[:0]
+	}
 }
 
 // keep copies bytes, which then stay until the next key.

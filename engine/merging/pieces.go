@@ -173,7 +173,7 @@ func (o *Outlet) continueAt(number int, end ledger.Bound) {
 
 const (
 	// mergedMemberBytes and mergedByteTimes estimate the memory of a merge.
-	mergedMemberBytes, mergedByteTimes = 1 << 10, 4
+	mergedMemberBytes, mergedByteTimes = 1 << 10, 8
 	// A key is divided if its merge needs dividedTimes as much as the atomic load. A piece needs a quarter of that, up to
 	// pieceBytesUsual, or more if there would be over piecesUsual.
 	dividedTimes, pieceBytesUsual, piecesUsual = 8, 16 << 20, 32

@@ -116,7 +116,7 @@ var (
 	StagedRecords  = share(Buffers, 256, 2*mib, 0, refusing, "AOF records of all shards that are staged and not yet in a segment")
 	LinkFrames     = share(Buffers, 1024, mib, 0, refusing, "one frame for each link to a site")
 	LongFrames     = share(Buffers, 1024, 2*mib, 0, refusing, "longer frames to or from one site, beside one frame of any length")
-	AtomicMessage  = share(Buffers, 32, mib, 64*mib, never, "size up to which a partition travels between sites at once, beside one key")
+	AtomicMessage  = share(Buffers, 64, mib, 64*mib, never, "size up to which a partition travels between sites at once, beside one key")
 	BackupCopy     = share(Buffers, 4, 0, 0, never, "a partial backup's copy of a shard group, with a backend")
 	// The floor of PeerBacklog keeps a burst of writes from ending a healthy link.
 	PeerBacklog = share(Buffers, 16, 4*mib, 0, never, "changes that wait for one site, with eviction or a backend")
