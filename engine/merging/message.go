@@ -213,7 +213,7 @@ func (m *keyMessage) admit(e *engine.Engine) error {
 	for i := range m.members {
 		t := kindOf(m.members[i].name).Type()
 		level := t.Level
-		if ledger.Any(m.members[i].place.Writes, ledger.Retimed) {
+		if ledger.Any(m.members[i].place.Writes, ledger.Retimed) || kindOf(m.members[i].name).Role != datatype.NoRole {
 			level = dotsLevel
 		}
 		if err := e.CheckLevel(level); err != nil {

@@ -76,8 +76,8 @@ func TestSiteTransferStaysWithinLimit(t *testing.T) {
 		// limitMiB is max_memory. From 64 MiB on, all of a process's overhead counts towards it.
 		limitMiB int
 	}{
-		{"small strings", "rocksdb", "SET $ @", 100_000, 100_000, 3200, [2]int{2, 2}, 64},
-		{"small strings", "lmdb", "SET $ @", 100_000, 100_000, 3200, [2]int{2, 3}, 64},
+		{"small strings", "rocksdb", "SET $ @", 200_000, 200_000, 1600, [2]int{2, 2}, 64},
+		{"small strings", "lmdb", "SET $ @", 200_000, 200_000, 1600, [2]int{2, 3}, 64},
 		{"large strings", "rocksdb", "SET $ @", 2500, 2500, 256 << 10, [2]int{3, 2}, 64},
 		{"large strings", "lmdb", "SET $ @", 2500, 2500, 256 << 10, [2]int{2, 2}, 64},
 		{"hashes", "lmdb", "HSET $ # @", 2500, 80_000, 4000, [2]int{2, 2}, 64},
