@@ -46,6 +46,8 @@ type Scribe interface {
 	Covers(key []byte) bool
 	// AwaitsCopy says that the site began empty, and that another which it reaches may be about to send it a key.
 	AwaitsCopy(key []byte) bool
+	// IsArriving says that the key has only some of the members that another site is sending.
+	IsArriving(database int, key []byte) bool
 	// Site is the number of the site.
 	Site() int
 }
@@ -179,6 +181,11 @@ func (c *Call) ScribeOf(key []byte) Scribe {
 // spares says that the shard must not remove a key by itself, because the ledger or a follower of the cluster would not know of that.
 func (s *Shard) spares(key []byte) bool {
 	return s.ledger.scribe != nil && !s.ledger.scribe.Covers(key) || s.role.unserved != nil && s.role.unserved(key)
+}
+
+// sparesFromEviction is spares for an eviction. That of a key which is arriving would leave the rest of the key at all sites.
+func (s *Shard) sparesFromEviction(database int, key []byte) bool {
+	return s.spares(key) || s.ledger.scribe != nil && s.ledger.scribe.IsArriving(database, key)
 }
 
 // scribeListener tells the Scribe, the change recorder of a site. It is active while the shard has one.

@@ -15,12 +15,13 @@ type partialScribe struct{ uncovered string }
 func (partialScribe) Before(Deed, int, []byte, uint64, keyspace.Entry) object.MemberObserver {
 	return nil
 }
-func (partialScribe) Increments()               {}
-func (partialScribe) Again(int, []byte, []byte) {}
-func (partialScribe) AwaitsCopy([]byte) bool    { return false }
-func (partialScribe) Close()                    {}
-func (partialScribe) Site() int                 { return 1 }
-func (p partialScribe) Covers(key []byte) bool  { return !bytes.HasPrefix(key, []byte(p.uncovered)) }
+func (partialScribe) Increments()                 {}
+func (partialScribe) Again(int, []byte, []byte)   {}
+func (partialScribe) IsArriving(int, []byte) bool { return false }
+func (partialScribe) AwaitsCopy([]byte) bool      { return false }
+func (partialScribe) Close()                      {}
+func (partialScribe) Site() int                   { return 1 }
+func (p partialScribe) Covers(key []byte) bool    { return !bytes.HasPrefix(key, []byte(p.uncovered)) }
 
 func TestKeysThatNoScribeCoversAreNotEvicted(t *testing.T) {
 	s, cold, warm, _ := coldAndWarm(t)

@@ -166,7 +166,7 @@ func (s *Shard) takeVictims(c *claim, l *Limit) {
 		if !ok {
 			return
 		}
-		if c.demotes && !s.mayDemote(v.Database, v.Entry) || !c.demotes && s.spares(v.Entry.Key()) { // since the survey
+		if c.demotes && !s.mayDemote(v.Database, v.Entry) || !c.demotes && s.sparesFromEviction(v.Database, v.Entry.Key()) { // since the survey
 			continue
 		}
 		c.victims, c.lastAccess = c.victims+1, v.Entry.Access()
@@ -198,13 +198,15 @@ func (s *Shard) weighFor(c *claim, db *keyspace.DB) weight {
 func (s *Shard) prepareSurvey(chooser *evict.Chooser, l *Limit, demotes bool) {
 	chooser.SparePending(s.cutIsBehind(l))
 	switch {
-	case !demotes && (!s.role.strays || s.ledger.scribe == nil) && s.role.unserved == nil && !s.ledgerCrowds():
+	case !demotes && s.ledger.scribe == nil && s.role.unserved == nil:
 		chooser.Spared = nil
 	case chooser.Spared != nil:
 	case demotes:
 		chooser.Spared = func(database int, e keyspace.Entry) bool { return !s.mayDemote(database, e) }
 	default:
-		chooser.Spared = func(database int, e keyspace.Entry) bool { return s.spares(e.Key()) || s.sparesForLedger(database, e) }
+		chooser.Spared = func(database int, e keyspace.Entry) bool {
+			return s.sparesFromEviction(database, e.Key()) || s.sparesForLedger(database, e)
+		}
 	}
 }
 

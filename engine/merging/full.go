@@ -12,15 +12,17 @@ import (
 // nothing, and may have both:
 //
 //  1. A message with values is taken only if it frees what it brings. On a full disk it must free twice that, and so counts as a deletion.
-//  2. Otherwise its partition is refused for the rest of the link, since later messages build on this one. The others go on.
+//  2. Otherwise its partition is refused for the rest of the link, since later messages build on this one. The others go on. So do the
+//     later steps of the same pass, which do not, and may have the removals that make room.
 //  3. The link ends when there is room, and the next one sends the keys as they are by then. It also ends, after a pause, if
 //     a refused partition has changed again: by now its removals may outweigh its values.
 
 // A refusal is what an Inlet has refused for lack of room.
 type refusal struct {
-	partitions PartitionSet
-	cause      error
-	frameBytes int // the longest frame
+	// passes are those of the partitions whose pass has not ended since their first refusal.
+	partitions, passes PartitionSet
+	cause              error
+	frameBytes         int // the longest frame
 	// lastMillis is when a partition was last added. outdated says that one has had another message.
 	lastMillis int64
 	outdated   bool
@@ -48,7 +50,10 @@ func (in *Inlet) Refuses() error { return in.refused.cause }
 
 // wasRefused reports whether a message, which is not taken then, is of a refused partition.
 func (in *Inlet) wasRefused(p *partition) bool {
-	was := in.refused.partitions.Has(p.number)
+	if in.message.ranges.From.IsZero() {
+		in.refused.passes.Remove(p.number)
+	}
+	was := in.refused.partitions.Has(p.number) && !in.refused.passes.Has(p.number)
 	in.refused.outdated = in.refused.outdated || was
 	return was
 }
@@ -62,6 +67,7 @@ func (in *Inlet) refuses(r *ledger.Reader, p *partition, mine takenNames) bool {
 		}
 		refused := &in.refused
 		refused.partitions.Add(p.number)
+		refused.passes.Add(p.number)
 		refused.cause, refused.frameBytes = cause, max(refused.frameBytes, in.checked.frameBytes)
 		refused.lastMillis = in.book.engine.NowMillis()
 	}
@@ -76,7 +82,7 @@ func (in *Inlet) isDeletion(r ledger.Reader, p *partition, mine takenNames) bool
 	brought, freed := 0, 0
 	for _, ref := range mine.refs {
 		n := mine.name(ref)
-		if k := b.open(n.database, n.key, p); !in.unreadable.has(k) {
+		if k := b.open(n.database, n.key, p); !in.unreadable.has(k) && pieceOf(&in.message.ranges, n.database, n.key) == (piece{}) {
 			freed += k.shownBytes()
 		}
 	}
@@ -85,7 +91,9 @@ func (in *Inlet) isDeletion(r ledger.Reader, p *partition, mine takenNames) bool
 		if brought += theirs.valueBytes(); !in.unreadable.has(k) {
 			brought += k.newCounterBytes(theirs)
 		}
-		if !whole {
+		if k.piece = pieceOf(&in.message.ranges, k.database, k.name); k.piece != (piece{}) && theirs.all {
+			freed += k.shownBytes()
+		} else if !whole {
 			freed += k.replacedBytes(theirs)
 		}
 	}
@@ -126,7 +134,7 @@ func (k *key) newCounterBytes(theirs *keyMessage) (bytes int) {
 
 // replacedBytes is about how much of the key a change removes or overwrites, as valueBytes counts it.
 func (k *key) replacedBytes(theirs *keyMessage) (bytes int) {
-	seen := k.seenAt(nil)
+	seen := k.seenAt([]byte(k.piece.from))
 	replaces := func(p *ledger.Place) bool { return len(p.Writes) > 0 && !p.Within(seen) }
 	if replaces(&theirs.head.Text) || !seen.HasAll(theirs.head.Clears) {
 		return k.shownBytes()
@@ -141,11 +149,15 @@ func (k *key) replacedBytes(theirs *keyMessage) (bytes int) {
 	return bytes
 }
 
-// shownBytes is the size of the key's data, as valueBytes counts it.
+// shownBytes is the size of the key's data, or of its piece, as valueBytes counts it.
 func (k *key) shownBytes() (bytes int) {
 	if e := k.entry(); typeOf(e) == object.String {
 		return 1 + len(k.name) + e.StringLen()
 	}
-	k.eachShown(func(name []byte, v ledger.Value) { bytes += 1 + len(name) + len(v.Bytes) })
+	k.eachShown(func(name []byte, v ledger.Value) {
+		if k.piece.has(name) {
+			bytes += 1 + len(name) + len(v.Bytes)
+		}
+	})
 	return bytes
 }

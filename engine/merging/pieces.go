@@ -100,6 +100,16 @@ func (in *Inlet) meetKey(k *key, x *meeting) {
 	x.varies = pieceOf(&ledger.Ranges{To: end}, k.database, k.name).to != ""
 }
 
+// IsArriving implements shard.Scribe.
+func (b *Book) IsArriving(database int, key []byte) bool {
+	p := b.partitionOf(key)
+	if p == nil || len(p.ahead) == 0 {
+		return false
+	}
+	_, end := p.ahead.At(boundOf(database, key, nil))
+	return pieceOf(&ledger.Ranges{To: end}, database, key).to != ""
+}
+
 func (x *meeting) isDivided() bool { return x.varies || x.piece != piece{} }
 
 // seenBy is x.Mine for one member.
@@ -181,7 +191,7 @@ const (
 
 // keyOnRoll is what a roll has of one key.
 type keyOnRoll struct {
-	named // with the earliest dot
+	named
 	count int
 }
 
@@ -203,9 +213,7 @@ func (o *Outlet) endOfPiece(number int, r ledger.Ranges) (end ledger.Bound, isDi
 			of = &keyOnRoll{named: n}
 			keys[string(position)] = of
 		}
-		if of.count++; of.dot.Later(n.dot) {
-			of.dot = n.dot
-		}
+		of.count++
 	}
 	for _, position := range slices.Sorted(maps.Keys(keys)) {
 		if member := o.dividingMember(number, r, keys[position]); member != nil {
@@ -220,10 +228,6 @@ func (o *Outlet) dividingMember(number int, r ledger.Ranges, of *keyOnRoll) []by
 	to, k := o.peers[number], o.book.open(of.database, of.key, o.book.partitions[number])
 	e, within := k.shallowEntry(), pieceOf(&r, of.database, of.key)
 	if !hasDivisibleMembers(typeOf(e)) || shard.OnDisk(e) { // a plan follows the fetch
-		return nil
-	}
-	// A merge rewrites a list from its nearest end, so with elements of the receiver among the arriving ones each piece would.
-	if e.Type() == object.List && !to.searched && within.hasHead() && to.seen.Last(o.site) > of.dot.Number() {
 		return nil
 	}
 	length, count, all := k.length(e), of.count, k.sendsAll(to.skipped())

@@ -268,3 +268,23 @@ func TestLargeCollectionOfTheReceiverIsRemovedInParts(t *testing.T) {
 	}
 	w.endHot()
 }
+
+func TestCacheEvictsNoKeyThatIsArriving(t *testing.T) {
+	w := hotWorld(t, 2)
+	w.makeCaches("allkeys-lru")
+	one, two := w.sites[0], w.sites[1]
+	for i := range 1000 {
+		one.ask("HSET", "{hot}", strconv.Itoa(i), "v")
+	}
+	w.stepUntil(one, two, 1)
+	two.configure("maxmemory", "1")
+	two.engine.MakeRoom()
+	two.configure("maxmemory", "1gb")
+	if w.exchange(one, two); one.ask("HLEN", "{hot}") != "1000" {
+		w.fail("%s fields are left", one.ask("HLEN", "{hot}"))
+	}
+	if two.ask("EVICT"); two.ask("DBSIZE") != "0" {
+		w.fail("the whole key is not evicted")
+	}
+	w.endHot()
+}

@@ -55,7 +55,9 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 		return nil
 	}
 	if in.refuses(r, p, mine) {
-		in.endWait(p)
+		if m.ranges.To == ledger.End {
+			in.endWait(p)
+		}
 		return nil
 	}
 	x := meeting{Meeting: in.meet(p), whole: true, level: in.level}
@@ -72,8 +74,9 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 	}
 	in.joinWhole(r, p, mine, x)
 	if m.ranges.To == ledger.End {
-		in.endWait(p)
-		in.behind.Remove(p.number)
+		if in.endWait(p); !in.refused.partitions.Has(p.number) {
+			in.behind.Remove(p.number)
+		}
 		b.counts.Transfers++
 		b.sweeps.wanted = true
 	}

@@ -37,6 +37,9 @@ func (s *site) configure(name, value string) {
 
 // evict is the command EVICT of stories: it lowers the limit until all keys are evicted.
 func (s *site) evict() string {
+	if s.leads() > 0 { // a key that is arriving would stay
+		return "OK"
+	}
 	s.configure("maxmemory", "1")
 	for s.engine.MakeRoom(); s.ask("DBSIZE") != "0"; {
 		s.engine.MakeRoom()

@@ -28,7 +28,7 @@ var indexBuild = &knownFault{
 }
 
 var knownFaults = []*knownFault{indexBuild, {
-	cause:   "sites that have both pushed to a list exchange its backlog at once, at six times its size",
+	cause:   "a merge into the middle of a list rewrites up to half of the list, in several copies",
 	symptom: memoryExceeded, in: "sites few list outage|disaster|add-site",
 	ceiling: func(w *world) int64 { return 6 * w.peakBytes() },
 	witness: "seed=2 setup=two-sites apps=queue value=10KB collections=few fill=100% events=cut@0:0-9",

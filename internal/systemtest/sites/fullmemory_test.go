@@ -45,3 +45,25 @@ func TestSitesThatHaveFilledApartKeepTheirLimits(t *testing.T) {
 		})
 	}
 }
+
+// The new fields come first in the order of a pass, and do not fit beside the old ones.
+func TestFullSiteGetsTheRemovalsBehindWhatItRefuses(t *testing.T) {
+	for name, replace := range map[string]func(s *site, fill func(key, prefix string)){
+		"DEL":         func(s *site, fill func(key, prefix string)) { s.do("DEL {t}old"); fill("{t}old", "a") },
+		"RENAME":      func(s *site, _ func(key, prefix string)) { s.do("RENAME {t}old {t}a", "RENAME {t}a {t}new") },
+		"another key": func(s *site, fill func(key, prefix string)) { s.do("DEL {t}old"); fill("{t}c", "a") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			all := startSites(t, 2, "--max-memory", "16mb", "--eviction-policy", "noeviction")
+			fill := func(key, prefix string) {
+				testkit.Load(t, all[0].Conn, 1000, func(i int) []string { return []string{"HSET", key, fmt.Sprint(prefix, i), strings.Repeat("v", 10_000)} })
+			}
+			fill("{t}old", "z")
+			agree(all...)
+			all[0].do("CRDT.PAUSE 2")
+			replace(all[0], fill)
+			all[0].do("CRDT.RESUME 2")
+			agree(all...)
+		})
+	}
+}
