@@ -120,7 +120,7 @@ var exceptions = []exception{
 	heldPages:        {"", "in-snapshot lmdb", "reference/storage.md", "grows during a snapshot"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
-	{deliveredTwice, "sites orders", "sites.md", "at least once, and possibly at several sites"},
+	{deliveredTwice, "sites orders", "reference/sites.md", "at least once, wherever the consumers are, and possibly at several sites"},
 }
 
 // A finding is a symptom with what was seen.
