@@ -108,6 +108,8 @@ type Engine struct {
 	cluster *clustering
 	// replication copies the dataset; nil where nothing can.
 	replication atomic.Pointer[Replication]
+	// hadForeignReplica says that a replica which is no HyperKV has asked for the changes.
+	hadForeignReplica atomic.Bool
 	// sites are the others of a server that is one.
 	sites atomic.Pointer[Sites]
 	// peers is how other servers are reached; nil where there is no network.

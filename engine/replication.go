@@ -165,6 +165,17 @@ func (e *Engine) Replication() Replication {
 	return nil
 }
 
+// ServeReplica is Replication.Serve.
+func (e *Engine) ServeReplica(s *Session, want ReplicaWishes) (Replica, error) {
+	if !want.Native && !want.SnapshotOnly {
+		e.hadForeignReplica.Store(true)
+	}
+	return e.Replication().Serve(s, want)
+}
+
+// HadForeignReplica reports whether a replica may read the changes that knows only the commands of Redis.
+func (e *Engine) HadForeignReplica() bool { return e.hadForeignReplica.Load() }
+
 // ReplicationState is the part that the server plays, also where it can play no other.
 func (e *Engine) ReplicationState() ReplicationState {
 	if r := e.Replication(); r != nil {

@@ -61,6 +61,35 @@ func lset(c *shard.Call) error {
 	return c.Reply.OK()
 }
 
+// LSPLICE key index count [element ...]
+//
+// It replaces count elements from the index on, and leaves the list at least one.
+func lsplice(c *shard.Call) error {
+	v, err := c.DB.OpenForWrite(c.Args[1], object.List)
+	switch {
+	case err != nil:
+		return err
+	case v == nil:
+		return resp.ErrNoSuchKey
+	}
+	index, isIndex := resp.ParseInt(c.Args[2])
+	count, isCount := resp.ParseInt(c.Args[3])
+	if !isIndex || !isCount {
+		return resp.ErrNotInteger
+	}
+	l, added := object.ListOf(v, c.Limits()), c.Args[4:]
+	if length := int64(l.Len()); index < 0 || count < 0 || index > length || count > length-index || count == length && len(added) == 0 {
+		return resp.ErrOutOfRange
+	}
+	if l.Splice(int(index), int(count), added); len(added) > 0 {
+		c.Event(shard.EventList, "linsert", c.Args[1])
+	}
+	if count > 0 {
+		c.Event(shard.EventList, "lrem", c.Args[1])
+	}
+	return c.Reply.Int(int64(l.Len()))
+}
+
 // LREM key count element
 func lrem(c *shard.Call) error {
 	count, ok := resp.ParseInt(c.Args[2])

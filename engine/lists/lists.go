@@ -2,6 +2,7 @@ package lists
 
 import (
 	"hyperkv/engine"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -77,6 +78,12 @@ var Family = engine.Family{Name: "list", Portion: shard.OfQueues, Commands: []en
 	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("RW update"),
 	Summary: "Replaces the element at a place of a list.",
 	Since:   "1.0.0", Complexity: "O(log(N)) where N is the length of the list.", Syntax: "key index element",
+}, {
+	Name: "LSPLICE", Arity: -4, Run: lsplice, Level: engine.AtLevel(topology.SeventhLevel),
+	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("RW insert delete"),
+	Summary: "Internal: replaces some elements in the middle of a list, as a merge between sites has found them.",
+	Since:   "HyperKV 0.7.0", Complexity: "O(M*log(N)) where N is the length of the list and M the number of elements added or removed.",
+	Syntax: "key index:integer count:integer [element [element ...]]",
 }, {
 	Name: "LREM", Arity: 4, Run: lrem,
 	Flags: engine.Write, Keys: engine.OneKey("RW delete"),

@@ -21,6 +21,7 @@ func TestTranscripts(t *testing.T) {
 			lists.Family, text.Family, keys.Family, server.Family, connection.Family, engine.Transactions)
 	}
 	testkit.RunTranscripts(t, "testdata/*.txt", testkit.Redis(t), serve("1"), serve("3"))
+	testkit.RunTranscripts(t, "testdata/own/*.txt", serve("1"))
 }
 
 // What is told of a command: how it went, so that it goes the same way again

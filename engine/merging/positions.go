@@ -119,5 +119,15 @@ func (k *key) trimPositions(from, to int) {
 	k.shard.Note(tableOf(k.database, positionsTable), wordLTrim, k.name, k.number(int64(from)), k.number(int64(to-1)))
 }
 
+var wordLSplice = []byte("LSPLICE")
+
+// splicePositions replaces some from a number on.
+func (k *key) splicePositions(from, count int, positions [][]byte) {
+	l, _ := k.positionList()
+	l.Splice(from, count, positions)
+	k.command = append(append(k.command[:0], wordLSplice, k.name, k.number(int64(from)), k.number(int64(count))), positions...)
+	k.shard.Note(tableOf(k.database, positionsTable), k.command...)
+}
+
 // number is one in decimal, kept.
 func (k *key) number(n int64) []byte { return strconv.AppendInt(k.room(keyspace.IntTextBytes), n, 10) }

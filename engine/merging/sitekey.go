@@ -18,3 +18,9 @@ func (s siteKey) PushPositions(front bool, positions [][]byte) {
 	s.k.pushPositions(front, positions...)
 }
 func (s siteKey) TrimPositions(from, to int) { s.k.trimPositions(from, to) }
+func (s siteKey) MaySplice() bool {
+	return !s.k.engine.HadForeignReplica() && s.k.engine.CheckLevel(dotsLevel) == nil
+}
+func (s siteKey) SplicePositions(from, count int, positions [][]byte) {
+	s.k.splicePositions(from, count, positions)
+}

@@ -336,7 +336,7 @@ func startSync(s *engine.Session, c *engine.Command, _ [][]byte) bool {
 
 // serveReplica makes the session a replica's. On its loop.
 func serveReplica(s *engine.Session, w engine.ReplicaWishes) error {
-	replica, err := s.Engine().Replication().Serve(s, w)
+	replica, err := s.Engine().ServeReplica(s, w)
 	if err != nil {
 		return err
 	}

@@ -27,12 +27,7 @@ var indexBuild = &knownFault{
 	witness: "seed=1 max_memory=320MiB apps=articles value=10KB fill=100% when=at-limit events=kill@0:0-0",
 }
 
-var knownFaults = []*knownFault{indexBuild, {
-	cause:   "a merge into the middle of a list rewrites up to half of the list, in several copies",
-	symptom: memoryExceeded, in: "sites few list outage|disaster|add-site",
-	ceiling: func(w *world) int64 { return 6 * w.peakBytes() },
-	witness: "seed=2 setup=two-sites apps=queue value=10KB collections=few fill=100% events=cut@0:0-9",
-}}
+var knownFaults = []*knownFault{indexBuild}
 
 // faultOf returns nil for a finding that no known fault explains.
 func (w *world) faultOf(f finding, amount int64) *knownFault {

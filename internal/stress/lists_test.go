@@ -77,7 +77,7 @@ var lists = []*list{
 		{name: "products", traits: "ReJSON-RL indexed", start: newProducts, needs: "!redis-replica"},
 		{name: "autocomplete", traits: "trietype0", start: newAutocomplete, needs: "!redis-replica", weight: 0.5},
 		{name: "deduplication", traits: "MBbloom--", start: newDeduplication, needs: "!redis-replica", weight: 0.5},
-		{name: "blocklist", traits: "MBbloom--", start: newBlocklist, needs: "!redis-replica !sites", weight: 2, favours: "100% restart"},
+		{name: "blocklist", traits: "MBbloom--", start: newBlocklist, needs: "!redis-replica", weight: 2, favours: "100% restart"},
 		{name: "feed", traits: "stream paged", start: newFeed, needs: "!sites", weight: 2, favours: "400%"},
 		{name: "table", start: newTable, needs: "aof !redis-replica !sites", weight: 2},
 		{name: "frequencies", traits: "CMSk-TYPE", start: newFrequencies, needs: "!redis-replica", weight: 0.5},

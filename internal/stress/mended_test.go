@@ -85,6 +85,8 @@ var mendedStories = []string{
 	"seed=381530 setup=two-sites max_memory=320MiB shards=8 apps=articles value=10B tags=hot fill=100% events=cut@3:0-11",
 	"seed=2 setup=two-sites apps=carts,orders value=10KB collections=few fill=100% when=at-limit events=add-site@0:0-1",
 	"seed=3 setup=two-sites apps=carts,presence value=10B collections=few fill=100% events=cut@0:0-7,old-volume@1:8-9",
+	// A merge into the middle of a list rewrote up to half of the list.
+	"seed=2 setup=two-sites apps=queue value=10KB collections=few fill=100% events=cut@0:0-9",
 	// Sites that were cut off took the sum of their writes.
 	"seed=7 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9",
 	"seed=947506 setup=two-sites disk=tight apps=embeddings,orders value=10KB collections=many fill=400% when=while-building " +

@@ -456,6 +456,14 @@ func (l *ListView) Insert(number int, e Element) {
 	l.save()
 }
 
+// Splice replaces n elements from the one with the given number on.
+func (l *ListView) Splice(from, n int, texts [][]byte) {
+	for i, text := range texts {
+		l.Insert(from+i, ElementOf(text))
+	}
+	l.Remove(from+len(texts), n)
+}
+
 // Set replaces the element with the given number.
 func (l *ListView) Set(number int, e Element) {
 	if l.tree.paged() {

@@ -129,7 +129,8 @@ type listEdit struct {
 	*Change
 }
 
-// applyList takes elements off both ends, as far as there are edits, and pushes the edited elements back.
+// applyList takes elements off both ends, as far as there are edits, and pushes the edited elements back. Every replica knows those
+// commands. Edits deep inside a list are spliced instead.
 func applyList(k *Merger, changes []Change) {
 	var edits []listEdit
 	for i := range changes {
@@ -144,7 +145,12 @@ func applyList(k *Merger, changes []Change) {
 	back := slices.IndexFunc(edits, func(e listEdit) bool { return 2*e.at >= length })
 	if back < 0 {
 		back = len(edits)
-	} else {
+	}
+	if rewritesMuch(k, edits, back, length) && k.MaySplice() {
+		spliceList(k, edits)
+		return
+	}
+	if back < len(edits) {
 		positions, elements := editedRange(k, edits[back].at, length, edits[back:])
 		trimList(k, 0, edits[back].at)
 		pushList(k, false, positions, elements)
@@ -160,6 +166,59 @@ func applyList(k *Merger, changes []Change) {
 		slices.Reverse(positions)
 		slices.Reverse(elements)
 		pushList(k, true, positions, elements)
+	}
+}
+
+// rewrittenBytesMax is how much of a list a merge takes off and pushes back, if each element counts for rewrittenElementBytes more.
+const rewrittenBytesMax, rewrittenElementBytes = 64 << 10, 64
+
+// rewritesMuch reports whether more than that lies between the edits and the ends. Those from back on are nearer to the last element.
+func rewritesMuch(k *Merger, edits []listEdit, back, length int) bool {
+	v, ok := k.Collection(object.List)
+	if !ok {
+		return false
+	}
+	list, bytes, from := object.ListOf(v.Home, v.Limits), 0, 0
+	weigh := func(to int) {
+		if from < to && bytes <= rewrittenBytesMax {
+			list.Each(from, to, func(e object.Element) bool {
+				bytes += rewrittenElementBytes + e.Len()
+				return bytes <= rewrittenBytesMax
+			})
+		}
+	}
+	for i, e := range edits {
+		if i != back {
+			weigh(e.at)
+		}
+		if from = e.at; e.Was.Exists {
+			from++
+		}
+	}
+	if back < len(edits) {
+		weigh(length)
+	}
+	return bytes > rewrittenBytesMax
+}
+
+var wordLSplice = []byte("LSPLICE")
+
+// spliceList makes each run of adjacent edits by one command. Some elements stay, so the list does.
+func spliceList(k *Merger, edits []listEdit) {
+	var positions, elements [][]byte
+	for moved := 0; len(edits) > 0; {
+		from, count := edits[0].at, 0
+		positions, elements = positions[:0], elements[:0]
+		for ; len(edits) > 0 && edits[0].at == from+count && len(elements) < commandMembersMax; edits = edits[1:] {
+			if e := edits[0]; e.Is.Exists {
+				positions, elements = append(positions, e.Name[1:]), append(elements, e.Is.Bytes)
+			} else {
+				count++
+			}
+		}
+		k.Run(wordLSplice, append([][]byte{k.number(int64(from + moved)), k.number(int64(count))}, elements...)...)
+		k.SplicePositions(from+moved, count, positions)
+		moved += len(elements) - count
 	}
 }
 

@@ -29,6 +29,9 @@ type SiteKey interface {
 	PushPositions(front bool, positions [][]byte)
 	// TrimPositions keeps the positions from one index up to another.
 	TrimPositions(from, to int)
+	// MaySplice reports whether all who repeat this site's changes know LSPLICE, and SplicePositions is that for positions.
+	MaySplice() bool
+	SplicePositions(from, count int, positions [][]byte)
 }
 
 // A Merger is a SiteKey with the means to build commands. Owned by the shard's turn.

@@ -314,7 +314,7 @@ func TestRedisReplicaOfASite(t *testing.T) {
 	testkit.Must(t, replica, "REPLICAOF", host, port)
 	testkit.AwaitReply(t, replica, "master_link_status:up", "INFO", "replication")
 	b.do("RPUSH l b", "INCRBY n 10", "ZINCRBY z 1.5 m", "XADD x 5 f v", "CRDT.SET s ORSET a b", "SET t v EX 1000")
-	a.do("RPUSH l c", "CRDT.RESUME 2")
+	a.do("RPUSH l c", "RPUSH l "+strings.Repeat("deep ", 3000), "LPUSH l "+strings.Repeat("deep ", 3000), "CRDT.RESUME 2")
 	agree(all...)
 	testkit.AwaitReply(t, replica, "7", "DBSIZE")
 	for _, command := range []string{"LRANGE l 0 -1", "GET n", "ZSCORE z m", "XRANGE x - +", "SCARD s", "PEXPIRETIME t"} {
