@@ -10,6 +10,7 @@ import (
 
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard"
+	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -230,11 +231,11 @@ func (o *Outlet) dividingMember(number int, r ledger.Ranges, of *keyOnRoll) []by
 	if !hasDivisibleMembers(typeOf(e)) || shard.OnDisk(e) { // a plan follows the fetch
 		return nil
 	}
-	length, count, all := k.length(e), of.count, k.sendsAll(to.skipped())
-	if all {
-		count = length
+	count, each := k.mergeCost(e)
+	all := k.sendsAll(to.skipped())
+	if !all {
+		count = of.count
 	}
-	each := mergedMemberBytes + mergedByteTimes*e.ValueBytes()/length
 	if within.hasHead() && !k.isTooLarge(count, each) {
 		return nil
 	}
@@ -249,6 +250,12 @@ func (o *Outlet) dividingMember(number int, r ledger.Ranges, of *keyOnRoll) []by
 	}
 	first.trim()
 	return first.last
+}
+
+// mergeCost returns how many members the key's collection has, and the memory that the merge of each takes.
+func (k *key) mergeCost(e keyspace.Entry) (count, eachBytes int) {
+	count = k.length(e)
+	return count, mergedMemberBytes + mergedByteTimes*e.ValueBytes()/count
 }
 
 // isTooLarge reports whether so many members, whose merge takes so many bytes for each, are to be divided.
@@ -271,9 +278,13 @@ func (k *key) removeInParts(in *keyMessage, x meeting) {
 	}
 	end := x.piece.to
 	x.spared, x.piece.to = in, cmp.Or(x.piece.from, "\x00")
-	for e := k.entry(); hasDivisibleMembers(typeOf(e)) && k.isTooLarge(k.length(e), mergedMemberBytes); e = k.entry() {
+	for e := k.entry(); hasDivisibleMembers(typeOf(e)); e = k.entry() {
+		count, each := k.mergeCost(e)
+		if !k.isTooLarge(count, each) {
+			return
+		}
 		x.piece = piece{x.piece.to, end}
-		if x.piece.to = string(k.firstNamesOf(x.piece, 2*k.length(e), mergedMemberBytes).among(k)); x.piece.to == "" {
+		if x.piece.to = string(k.firstNamesOf(x.piece, 2*count, each).among(k)); x.piece.to == "" {
 			return
 		}
 		k.merge(&keyMessage{all: true}, x)
