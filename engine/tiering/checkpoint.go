@@ -129,6 +129,7 @@ func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 	w.pending.Append(new(ahead.take()))
 	for i := range sinks {
 		w.pending.Append(&sinks[i].batch)
+		sinks[i].batch = backend.Batch{}
 	}
 	return state, beside
 }

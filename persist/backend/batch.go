@@ -89,9 +89,14 @@ func (b *Batch) DeleteSegments(t Table, number uint64) {
 	b.changes = append(b.changes, Change{Op: DeleteSegments, Table: t, Key: Key{Number: number}})
 }
 
-// Append adds the changes of another, whose memory it shares from then on.
+// Append adds the changes of another, whose memory it shares from then on. The other takes no further changes while this one is used.
 func (b *Batch) Append(other *Batch) {
-	b.changes, b.bytes = append(b.changes, other.changes...), b.bytes+other.bytes
+	if len(b.changes) == 0 { // a flush at a site leaves a million
+		b.changes = other.changes
+	} else {
+		b.changes = append(b.changes, other.changes...)
+	}
+	b.bytes += other.bytes
 	b.freedBytes, b.pooled = b.freedBytes+other.freedBytes, append(b.pooled, other.pooled...)
 }
 
