@@ -151,13 +151,15 @@ func (k *key) collection(database int, t object.Type) *shard.Collection {
 	return nil
 }
 
-// length is about how many members the key's collection and its notes have, and at least 1. The collection is in memory.
-func (k *key) length(e keyspace.Entry) int {
-	length := max(e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now), 1)
-	if notes, ok := k.members(); ok {
-		return max(length, notes.Len())
+// measure returns about how many members the key's collection and its notes have, at least 1, and the bytes of both. The value is in memory.
+func (k *key) measure(e keyspace.Entry) (members, bytes int) {
+	if members = 1; typeOf(e) > object.String {
+		members, bytes = max(e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now), 1), e.ValueBytes()
 	}
-	return length
+	if notes, ok := k.members(); ok {
+		return max(members, notes.Len()), max(bytes, k.ledgerEntry(membersTable).ValueBytes())
+	}
+	return members, bytes
 }
 
 // put stores a string of the ledger.

@@ -129,7 +129,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		k.piece = piece{}
 	}
 	wiped := cleared && !complete
-	if complete = complete && (!isPiece || was <= object.String); wiped {
+	if complete = complete && (!isPiece || was <= object.String || x.piece.hasHead() && !hasDivisibleMembers(was)); wiped {
 		k.dropPack()
 	}
 	if complete || wiped {

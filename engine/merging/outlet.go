@@ -95,6 +95,23 @@ type search struct {
 	partitions, whole PartitionSet
 	ledger            ledgerWalk
 	data              dataWalk
+	// Of a whole partition it takes the ranges before to that the outlet's pass has yet to send. outlet is nil for an inlet's search.
+	to     int
+	outlet *Outlet
+}
+
+func (s *search) from(partition int) int {
+	if s.outlet == nil {
+		return 0
+	}
+	return s.outlet.peers[partition].step.From.Range
+}
+
+// addWhole puts a key of a whole partition on the roll.
+func (s *search) addWhole(r *roll, partition, database int, key []byte) {
+	if hash := shard.Hash(key); s.from(partition) <= ledger.RangeOf(hash) && ledger.RangeOf(hash) < s.to {
+		r.addHashed(partition, &named{database: database, key: key}, hash)
+	}
 }
 
 // step says whether there is more to do. lacks says for which dots a note is to be on the roll.
@@ -102,7 +119,7 @@ func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) 
 	more = s.ledger.step(b, func(p *partition, n *noted) {
 		switch {
 		case s.whole.Has(p.number):
-			r.add(p.number, named{database: n.database, key: n.key})
+			s.addWhole(r, p.number, n.database, n.key)
 		case s.partitions.Has(p.number):
 			for d := range n.dots {
 				if n.dot = d; lacks(p.number, d) {
@@ -113,7 +130,7 @@ func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) 
 	})
 	return more || !s.whole.IsEmpty() && s.data.step(b, func(p *partition, database int, key []byte) {
 		if s.whole.Has(p.number) {
-			r.add(p.number, named{database: database, key: key})
+			s.addWhole(r, p.number, database, key)
 		}
 	})
 }
@@ -156,7 +173,7 @@ const sentParts = 4
 
 // note puts a name on the roll. hash is that of its key.
 func (o *Outlet) note(number int, n *named, hash uint64, own bool) {
-	if !o.partitions.Has(number) || !o.heard || o.overflow || o.asked.waiting.Has(number) {
+	if !o.partitions.Has(number) || !o.heard || o.overflow || o.asked.waiting.Has(number) && o.peers[number].step.From.IsZero() {
 		return
 	}
 	if !own {
@@ -196,7 +213,9 @@ func (o *Outlet) Hear(frame []byte) error {
 			if to.wanted, to.searched, to.step, to.wish = true, false, (ledger.Ranges{}), 0; kind == kindWantInSteps {
 				to.wish = wish(r.Number(math.MaxUint16))
 			}
-			o.leaveWave(to)
+			if o.leaveWave(to); o.search != nil { // which leaves out what was sent
+				o.search.whole.Remove(number)
+			}
 			o.asked.waiting.Add(number)
 			o.wake()
 			continue
@@ -321,6 +340,7 @@ func (o *Outlet) searchOn() (more bool) {
 			return false
 		}
 		o.search = o.asked.next()
+		o.search.outlet = o
 	}
 	before := o.changed.bytes
 	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { // a peer gets no changes until it has the floor
@@ -330,10 +350,12 @@ func (o *Outlet) searchOn() (more bool) {
 		o.book.catchUp()
 	}
 	o.asked.trim(o.search, &o.changed, o.book.waveBytesFor(o.partitions))
+	o.narrow(o.search)
 	if o.searched = max(o.searched+o.changed.bytes-before, 0); !more {
 		o.wave = o.search.whole.Len()
 		for number := range o.search.whole.All {
-			o.peers[number].searched, o.peers[number].inWave = true, true
+			to := o.peers[number]
+			to.searched, to.searchedTo, to.inWave = true, o.search.to, true
 			o.makeDue(number)
 		}
 		o.search = nil

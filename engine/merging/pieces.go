@@ -228,7 +228,7 @@ func (o *Outlet) endOfPiece(number int, r ledger.Ranges) (end ledger.Bound, isDi
 func (o *Outlet) dividingMember(number int, r ledger.Ranges, of *keyOnRoll) []byte {
 	to, k := o.peers[number], o.book.open(of.database, of.key, o.book.partitions[number])
 	e, within := k.shallowEntry(), pieceOf(&r, of.database, of.key)
-	if !hasDivisibleMembers(typeOf(e)) || shard.OnDisk(e) { // a plan follows the fetch
+	if typeOf(e) > object.String && (!hasDivisibleMembers(e.Type()) || shard.OnDisk(e)) { // a plan follows the fetch
 		return nil
 	}
 	count, each := k.mergeCost(e)
@@ -254,8 +254,8 @@ func (o *Outlet) dividingMember(number int, r ledger.Ranges, of *keyOnRoll) []by
 
 // mergeCost returns how many members the key's collection has, and the memory that the merge of each takes.
 func (k *key) mergeCost(e keyspace.Entry) (count, eachBytes int) {
-	count = k.length(e)
-	return count, mergedMemberBytes + mergedByteTimes*e.ValueBytes()/count
+	count, bytes := k.measure(e)
+	return count, mergedMemberBytes + mergedByteTimes*bytes/count
 }
 
 // isTooLarge reports whether so many members, whose merge takes so many bytes for each, are to be divided.
@@ -312,7 +312,9 @@ func (f *firstNames) add(name []byte) {
 // among returns the last of those names among all members of a key.
 func (f *firstNames) among(k *key) []byte {
 	k.eachNoted(f.add)
-	k.eachShown(func(name []byte, _ ledger.Value) { f.add(name) })
+	if typeOf(k.shallowEntry()) > object.String {
+		k.eachShown(func(name []byte, _ ledger.Value) { f.add(name) })
+	}
 	f.trim()
 	return f.last
 }

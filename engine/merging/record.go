@@ -165,8 +165,7 @@ func (k *key) clear(expiredAt int64) {
 	for pair := range slices.Chunk(counted, 2) {
 		_ = k.place.Load(pair[1]) // as above
 		k.set(&k.place, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: expiredAt})
-		k.storeMember(pair[0], &k.place)
-		k.announce(pair[0], k.dot(), nil, true)
+		k.storeMember(pair[0], &k.place) // and is sent with the head, as all members are
 	}
 }
 

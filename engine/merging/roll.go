@@ -60,11 +60,16 @@ func (r *roll) lists(partition int, ranges ledger.Ranges, splits bool) []nameLis
 	return l.byRange[ranges.From.Range : ranges.To.Range+min(len(ranges.To.Within), 1)]
 }
 
+// isCut reports whether a bound lies inside one of those lists.
+func isCut(ranges *ledger.Ranges, list int) bool {
+	return ranges.From.Range+list == ranges.To.Range || list == 0 && ranges.From.Within != ""
+}
+
 // has reports whether a name in one of those lists lies between the bounds.
 func (r *roll) has(ranges *ledger.Ranges, list int, n *named) bool {
-	if keyRange := ranges.From.Range + list; keyRange == ranges.To.Range || list == 0 && ranges.From.Within != "" {
+	if isCut(ranges, list) {
 		r.position = appendPosition(r.position[:0], n.database, n.key, n.member)
-		return ranges.Has(keyRange, r.position)
+		return ranges.Has(ranges.From.Range+list, r.position)
 	}
 	return true
 }
@@ -143,13 +148,13 @@ func (r *roll) set(l *nameList, names []byte) {
 	l.names, l.lastBytes = names, 0
 }
 
-// remove removes the names of some ranges. Their bytes stay as they are until a name is added.
+// remove removes the names of some ranges. The bytes of a list that goes whole stay as they are until a name is added.
 func (r *roll) remove(partition int, ranges ledger.Ranges) {
 	lists := r.lists(partition, ranges, false)
 	for i := range lists {
 		kept := lists[i].names[:0]
-		if i == 0 && ranges.From.Within != "" || ranges.From.Range+i == ranges.To.Range {
-			kept = appendNames(make([]byte, 0, len(lists[i].names)), lists[i].names, func(n *named) bool { return !r.has(&ranges, i, n) })
+		if isCut(&ranges, i) {
+			kept = appendNames(kept, lists[i].names, func(n *named) bool { return !r.has(&ranges, i, n) })
 		}
 		r.set(&lists[i], kept)
 	}

@@ -8,6 +8,7 @@ import (
 	"hyperkv/internal/accounts"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
+	"hyperkv/shard/object"
 )
 
 // A message takes all that is due of a partition, so transactions arrive whole and in order. But a message is in memory several times, and
@@ -31,6 +32,8 @@ type pass struct {
 	// step has the ranges of the next step. Its To is zero until that is planned.
 	step ledger.Ranges
 	wish wish
+	// searchedTo is the range before which the roll has the names of a whole partition. See waves.go.
+	searchedTo int
 	// began is the vector of the first step, and beganTick its time.
 	began     ledger.Vector
 	beganTick int
@@ -65,11 +68,16 @@ func (b *Book) atomicLoad() int {
 func (o *Outlet) plan(number int) {
 	p, to := o.book.partitions[number], o.peers[number]
 	if kind := to.nextKind(p); kind != kindChanges && kind != kindWhole {
-		to.step = ledger.Ranges{}
+		if !to.wanted {
+			to.step = ledger.Ranges{}
+		}
 		return
 	}
 	if to.step.To.IsZero() {
 		to.step.To = ledger.End
+	}
+	if to.searched {
+		to.step.To = earlier(to.step.To, ledger.Bound{Range: to.searchedTo})
 	}
 	if o.level < dotsLevel {
 		return
@@ -133,21 +141,21 @@ func (o *Outlet) loadOf(number, bound int, first named, count int) int {
 	if len(first.sent) > 0 && !whole {
 		return load
 	}
-	k := o.book.open(first.database, first.key, nil)
+	k := o.book.open(first.database, first.key, o.book.partitions[number])
 	e := k.shallowEntry()
 	switch {
-	case !e.Exists():
-		return load
-	case e.IsString() || whole && shard.OnDisk(e):
+	case typeOf(e) == object.String:
+		load += shard.WholeBytes(e)
+	case e.Exists() && shard.OnDisk(e) && whole:
 		return load + shard.WholeBytes(e)
-	case shard.OnDisk(e): // it is loaded, but only its changes are sent
+	case e.Exists() && shard.OnDisk(e): // it is loaded, but only its changes are sent
 		return load + min(shard.WholeBytes(e), bound/stepParts)
 	}
-	members := k.length(e)
-	if whole {
-		return load + e.ValueBytes() + members*perName
+	members, bytes := k.measure(e)
+	if whole || members > 1 && len(first.member) == 0 && k.sendsAll(o.peers[number].seen) {
+		return load + bytes + max(members-count, 0)*perName
 	}
-	return load + e.ValueBytes()*min(count, members)/members
+	return load + bytes*min(count, members)/members
 }
 
 // sayStep appends the planned step, of changes or of the whole partition.
@@ -175,6 +183,10 @@ func (o *Outlet) sayStep(dst []byte, kind byte, p *partition, to *peer) []byte {
 	if to.step = (ledger.Ranges{From: step.To}); step.To.Range == ledger.RangeCount {
 		to.seen.AddAll(to.began)
 		to.wanted, to.searched, to.relays, to.step, to.wish = false, false, false, ledger.Ranges{}, 0
+		o.leaveWave(to)
+	} else if to.searched && step.To.Range == to.searchedTo {
+		to.searched = false
+		o.asked.waiting.Add(p.number)
 		o.leaveWave(to)
 	}
 	if !step.IsAll() {

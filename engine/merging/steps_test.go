@@ -288,3 +288,59 @@ func TestCacheEvictsNoKeyThatIsArriving(t *testing.T) {
 	}
 	w.endHot()
 }
+
+func TestNamesOfOnePartitionComeInWaves(t *testing.T) {
+	const keys, waveBytes = 20_000, 32 << 10
+	w := hotWorld(t, 1)
+	old := w.sites[0]
+	for i := range keys {
+		old.ask("SET", hotKey(i), "v")
+	}
+	w.settle(old)
+	old.each(func(b *Book) { b.waveBytes = waveBytes })
+	late := w.addSite()
+	for i := 0; late.bookCounts().Transfers == 0; i++ {
+		old.ask("SET", hotKey(i*37%keys), "new")
+		if w.step(old, late); old.rollBytes() > 3*waveBytes {
+			w.fail("the roll has %d bytes", old.rollBytes())
+		}
+	}
+	if w.exchange(old, late); late.ask("DBSIZE") != strconv.Itoa(keys) {
+		w.fail("site 2 has %s keys", late.ask("DBSIZE"))
+	}
+	w.end()
+	w.close()
+}
+
+func TestRemovalOfManyCountersTravelsInPieces(t *testing.T) {
+	w := hotWorld(t, 2)
+	one, two := w.sites[0], w.sites[1]
+	for i := range 3000 {
+		one.ask("ZINCRBY", "{hot}", "1", strconv.Itoa(i))
+	}
+	w.settle(one, two)
+	one.ask("DEL", "{hot}")
+	for two.ask("DBSIZE") != "0" {
+		if bytes := w.step(one, two); bytes > w.atomicBytes {
+			w.fail("a frame has %d bytes", bytes)
+		}
+	}
+	w.endHot()
+}
+
+func TestPiecesReplaceAValueThatHasNone(t *testing.T) {
+	for _, command := range []string{"BF.ADD {hot} a", `JSON.SET {hot} $ {"a":[1]}`, "SET {hot} text"} {
+		w := hotWorld(t, 2)
+		one, two := w.sites[0], w.sites[1]
+		w.tells("1 " + command + "; sync; 1 DEL {hot}")
+		for i := range 2000 {
+			one.ask("ZINCRBY", "{hot}", "1", strconv.Itoa(i))
+		}
+		if w.exchange(one, two); two.ask("ZCARD", "{hot}") != "2000" {
+			w.fail("after %s, site 2 has %s members", command, two.ask("ZCARD", "{hot}"))
+		}
+		one.ask("DEL", "{hot}") // whose tombstones come in pieces
+		w.tells("2 DEL {hot}; 2 " + command)
+		w.endHot()
+	}
+}

@@ -29,11 +29,15 @@ type nameRef struct {
 	keyFrom uint8
 }
 
-func (t *takenNames) from(ref nameRef) []byte {
+func (t *takenNames) list(i int) []byte {
 	if t.split == nil {
-		return t.whole[ref.at/ledger.RangeCount:]
+		return t.whole
 	}
-	return t.split[ref.at%ledger.RangeCount][ref.at/ledger.RangeCount:]
+	return t.split[i]
+}
+
+func (t *takenNames) from(ref nameRef) []byte {
+	return t.list(int(ref.at % ledger.RangeCount))[ref.at/ledger.RangeCount:]
 }
 
 func (t *takenNames) name(ref nameRef) named { return readNamed(&ledger.Reader{Bytes: t.from(ref)}) }
@@ -78,23 +82,28 @@ func (r *roll) take(room []nameRef, partition int, ranges ledger.Ranges, skipped
 // added. Those whose dots are in skipped are left out, if that is not nil.
 func (r *roll) peek(room []nameRef, partition int, ranges ledger.Ranges, skipped ledger.Vector) takenNames {
 	lists := r.lists(partition, ranges, false)
-	t := takenNames{whole: lists[0].names, refs: room[:0]}
-	for _, l := range lists {
-		if t.bytes += len(l.names); len(lists) > 1 {
+	t := takenNames{refs: room[:0]}
+	for i, l := range lists {
+		if isCut(&ranges, i) { // the list keeps its other names
+			l.names = appendNames(nil, l.names, func(n *named) bool { return r.has(&ranges, i, n) })
+		}
+		if t.whole, t.bytes = l.names, t.bytes+len(l.names); len(lists) > 1 {
 			t.split = append(t.split, l.names)
 		}
 	}
 	if t.bytes > frameBytesMax { // append would leave four times the list as garbage
 		count := 0
-		for range r.each(partition, ranges) {
-			count++
+		for i := range lists {
+			for in := (ledger.Reader{Bytes: t.list(i)}); in.More(); count++ {
+				readNamed(&in)
+			}
 		}
 		t.refs = slices.Grow(t.refs, count)
 	}
-	for i, l := range lists {
-		for in := (ledger.Reader{Bytes: l.names}); in.More(); {
-			at := uint64(len(l.names)-len(in.Bytes))*ledger.RangeCount + uint64(i)
-			if n := readNamed(&in); (skipped == nil || !skipped.Has(n.dot)) && r.has(&ranges, i, &n) {
+	for i := range lists {
+		for in := (ledger.Reader{Bytes: t.list(i)}); in.More(); {
+			at := uint64(len(t.list(i))-len(in.Bytes))*ledger.RangeCount + uint64(i)
+			if n := readNamed(&in); skipped == nil || !skipped.Has(n.dot) {
 				keyFrom := dotBytes + effect.VarintBytes(n.database) + effect.VarintBytes(len(n.key))
 				t.refs = append(t.refs, nameRef{at: at, keyBytes: uint32(len(n.key)), database: uint16(n.database), keyFrom: uint8(keyFrom)})
 			}

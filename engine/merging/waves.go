@@ -1,6 +1,8 @@
 package merging
 
 import (
+	"cmp"
+
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/slot"
 	"hyperkv/shard/ledger"
@@ -10,7 +12,8 @@ import (
 // about as much memory as the stubs of a storage backend. So where max_memory limits the process, partitions are searched in waves:
 //
 //  1. A wave begins with as many of the waiting partitions as the last wave ended with, and at first with all.
-//  2. Whenever the wave's names exceed the link's share of accounts.PeerNames, half of its partitions wait again.
+//  2. Whenever the wave's names exceed the link's share of accounts.PeerNames, half of its partitions wait again. If it has only one,
+//     a sender leaves half of that one's ranges to a later wave.
 //  3. The next wave begins when the last has been sent, or when most of its names are done with at the receiver.
 //
 // Each wave walks all keys of the shard. The keys fit into max_memory, so there are a few dozen waves at most.
@@ -23,7 +26,7 @@ type waves struct {
 
 // waveBytesFor is how many bytes of names a wave of a link may have, 0 for any number.
 func (b *Book) waveBytesFor(partitions PartitionSet) int {
-	if b.waveBytes > 0 || !b.shard.Set().Evicts() {
+	if b.waveBytes > 0 || b.engine.MaxMemory() == 0 {
 		return b.waveBytes
 	}
 	return max(shareOf(accounts.PeerNames.Of(b.engine.MaxMemory()), partitions), slot.Partitions)
@@ -31,7 +34,7 @@ func (b *Book) waveBytesFor(partitions PartitionSet) int {
 
 // next is step 1.
 func (w *waves) next() *search {
-	s := &search{whole: w.waiting}
+	s := &search{whole: w.waiting, to: ledger.RangeCount}
 	if w.size > 0 {
 		s.whole = w.waiting.first(w.size)
 	}
@@ -53,9 +56,29 @@ func (w *waves) trim(s *search, r *roll, bytesMax int) {
 	if size := s.whole.Len(); bytes > bytesMax && size > 1 {
 		w.size = size / 2
 		for number := range s.whole.Without(s.whole.first(w.size)).All {
-			r.remove(number, ledger.AllRanges)
+			r.remove(number, ledger.Ranges{From: ledger.Bound{Range: s.from(number)}, To: ledger.End})
 			s.whole.Remove(number)
 			w.waiting.Add(number)
+		}
+	}
+}
+
+// narrow is the second part of step 2. Each wave walks all keys, so one partition may have the names of several links' shares.
+func (o *Outlet) narrow(s *search) {
+	const sharesParts = 4
+	bytesMax := cmp.Or(o.book.waveBytes, int(accounts.PeerNames.Of(o.book.engine.MaxMemory())/sharesParts))
+	if bytesMax == 0 || o.changed.bytes <= bytesMax || o.level < dotsLevel || s.whole.Len() != 1 {
+		return
+	}
+	for number := range s.whole.All {
+		ahead := ledger.Ranges{From: ledger.Bound{Range: s.from(number)}, To: ledger.End}
+		bytes := 0
+		for _, l := range o.changed.lists(number, ahead, false) {
+			bytes += len(l.names)
+		}
+		if bytes > bytesMax && s.to-ahead.From.Range > 1 {
+			s.to = (ahead.From.Range + s.to) / 2
+			o.changed.remove(number, ledger.Ranges{From: ledger.Bound{Range: s.to}, To: ledger.End})
 		}
 	}
 }
