@@ -5,6 +5,8 @@ package stress
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -199,5 +201,10 @@ func (w *world) checkIdle() bool {
 		})
 		return err
 	})
+	for _, s := range busy {
+		if profile, err := s.page("/debug/pprof/profile?seconds=2"); err == nil { // a stopped server leaves none
+			w.must(os.WriteFile(filepath.Join(w.dir, s.name+".cpu"), profile, 0o600))
+		}
+	}
 	return true
 }

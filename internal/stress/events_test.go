@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"syscall"
+	"time"
 
 	"hyperkv/internal/testkit"
 )
@@ -24,6 +25,8 @@ var events = []*entry{
 	{name: "full-disk", traits: "outage", needs: "volume memory|tight", begin: fullDisk, weight: 2},
 	{name: "empty-volume", traits: "disaster", needs: "links !disaster", begin: emptyVolume},
 	{name: "old-volume", traits: "disaster", needs: "sites !nodes !disaster", begin: oldVolume},
+	{name: "exported-volume", traits: "disaster empty-volume", needs: "sites !nodes !disaster", begin: exportedVolume, weight: 0.5},
+	{name: "forget-site", traits: "outage", needs: "sites !nodes", begin: forgetSite, weight: 0.5},
 	{name: "loss", traits: "disaster outage", needs: "nodes|three-sites !disaster !followed", begin: loss},
 
 	{name: "snapshot", begin: send("BGSAVE")},
@@ -136,6 +139,34 @@ func oldVolume(w *world, s *server) func() {
 		w.report(toolFails, "%v", err)
 	}
 	return end
+}
+
+// exportedVolume is an operator who starts a site on an old export, and after that on an empty volume.
+func exportedVolume(w *world, s *server) func() {
+	end := emptyVolume(w, s)
+	if os.Mkdir(s.dataDir(), 0o700) == nil && w.tool("export", "-o", filepath.Join(s.dataDir(), "dump.rdb"), s.oldBackup()) == nil { // the disk may be full
+		s.startBySlip(s.flags())
+	}
+	w.must(os.RemoveAll(s.dataDir()))
+	return end
+}
+
+// forgetSite is an operator who once starts a site without its settings.
+func forgetSite(w *world, s *server) func() {
+	end, flags := keepDown(w, s), s.flags()
+	at := slices.Index(flags, "--site-id")
+	s.startBySlip(slices.Delete(flags, at, at+4))
+	return end
+}
+
+// startBySlip runs the server for a moment, unless it refuses to start. The laws tell whether that has done harm.
+func (s *server) startBySlip(flags []string) {
+	if s.program != *binary { // the last release refuses nothing
+		return
+	}
+	p := testkit.StartProcess(s.world.t, testkit.ProcessSpec{Under: s.enter, Program: s.program, Args: flags, Env: []string{}, CallerStops: true})
+	_, _ = p.Wait(3 * time.Second) // either outcome is allowed
+	s.world.history.Printf("a slip starts %v: %v %.300q", s, p.Kill(), p.Log())
 }
 
 // loss ends a server for good. The operator removes a lost site, and leaves a cluster to go on with one node fewer.
