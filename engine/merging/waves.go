@@ -63,10 +63,9 @@ func (w *waves) trim(s *search, r *roll, bytesMax int) {
 	}
 }
 
-// narrow is the second part of step 2. Each wave walks all keys, so one partition may have the names of several links' shares.
+// narrow is the second part of step 2. Each wave walks all keys, so one partition may have the shares of all links.
 func (o *Outlet) narrow(s *search) {
-	const sharesParts = 4
-	bytesMax := cmp.Or(o.book.waveBytes, int(accounts.PeerNames.Of(o.book.engine.MaxMemory())/sharesParts))
+	bytesMax := cmp.Or(o.book.waveBytes, int(accounts.PeerNames.Of(o.book.engine.MaxMemory())))
 	if bytesMax == 0 || o.changed.bytes <= bytesMax || o.level < dotsLevel || s.whole.Len() != 1 {
 		return
 	}
