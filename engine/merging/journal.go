@@ -16,6 +16,7 @@ import (
 //	member     name        bytes
 //	anchor     tag         the shape                      each write renews it, and the key lives as long as the anchor does
 //	base       tag │ dot   1 │ start │ content            a write that has replaced the value by one that is not blank
+//	           tag │ dot   2 │ start │ vintage │ content  the value as it was when its journal began: see journalolder.go
 //	addition   tag │ dot   0 │ start │ additions          what one command has added
 //	summary    tag │ dot   1 │ start │ additions          those of one writer up to the dot, compacted, under the name of the last
 //
@@ -42,16 +43,24 @@ type journalEntry struct {
 	stored []byte
 }
 
-const markAddition, markState = 0, 1
+const markAddition, markState, markConverted = 0, 1, 2
 
 // startBytes is the length of the start in an entry with a dot.
 func startBytes(d ledger.Dot) int { return dotBytes * int(min(d.Writer().Life(), 1)) }
 
 func (e journalEntry) start() []byte    { return e.stored[1:][:startBytes(e.dot)] }
-func (e journalEntry) bytes() []byte    { return e.stored[1+startBytes(e.dot):] }
+func (e journalEntry) bytes() []byte    { return e.stored[e.headBytes():] }
 func (e journalEntry) isAddition() bool { return e.stored[0] == markAddition }
 func (e journalEntry) isBase() bool     { return kindOf(e.name).Role == datatype.Base }
 func (e journalEntry) isSummary() bool  { return !e.isAddition() && !e.isBase() }
+
+// headBytes is the length of what stands before the bytes.
+func (e journalEntry) headBytes() int {
+	if e.stored[0] == markConverted {
+		return 1 + startBytes(e.dot) + dotBytes
+	}
+	return 1 + startBytes(e.dot)
+}
 
 // precedes reports whether a summary under the name of a later entry would include this one.
 func (e journalEntry) precedes(later journalEntry) bool {

@@ -384,6 +384,36 @@ func TestNewSiteAddsToTheValuesOfAnOlderRelease(t *testing.T) {
 	w.close()
 }
 
+// The first addition of a site with outdated values must not put those in the place of the current ones.
+func TestOutdatedSiteAddsToTheValuesOfAnOlderRelease(t *testing.T) {
+	for variant := range 8 {
+		settles, bothAdd, outdated := variant&1 != 0, variant&2 != 0, variant>>2
+		t.Run(fmt.Sprint(variant), func(t *testing.T) {
+			w := newWorld(t, uint64(variant), 2, journalKeys...)
+			a, restored, healthy := additions{world: w}, w.sites[outdated], w.sites[1-outdated]
+			restored.makeOlder()
+			a.addAt(healthy)
+			w.settle(w.sites...)
+			backup := len(restored.records)
+			for range 9 {
+				a.addAt(healthy)
+			}
+			if w.exchange(w.sites...); settles {
+				w.settle(w.sites...)
+			}
+			restored.makeCurrent()
+			if bothAdd {
+				a.addAt(healthy)
+			}
+			restored.restoreTo(backup)
+			a.addAt(restored)
+			w.end()
+			a.check()
+			w.close()
+		})
+	}
+}
+
 func TestMalformedJournalEntriesAreRefused(t *testing.T) {
 	const dot = ledger.Dot(1<<56 | 1)
 	f := func(tag, value string, want bool) {
@@ -398,6 +428,8 @@ func TestMalformedJournalEntriesAreRefused(t *testing.T) {
 	}
 	f("G", "\x000123456789abcdef", true)
 	f("G", "\x01", true)
+	f("F", "\x0201234567", true)
+	f("G", "\x0201234567", false)
 	f("W", "\x0001234567\x01", true)
 	f("Z", "\x00\x01a\x01\x00", true)
 	for _, tag := range strings.Split("EFGUVWXYZ", "") {

@@ -33,7 +33,9 @@ func entryFits(name []byte, p *ledger.Place) bool {
 	}
 	j, e := kindOf(name).Type().Members.Journal, journalEntry{name, p.Writes[0].Dot, p.Writes[0].Value}
 	switch {
-	case e.dot.Number() == 0 || binary.BigEndian.Uint64(name[1:]) != uint64(e.dot) || e.stored[0] > markState:
+	case e.dot.Number() == 0 || binary.BigEndian.Uint64(name[1:]) != uint64(e.dot) || e.stored[0] > markConverted:
+		return false
+	case e.stored[0] == markConverted && (!e.isBase() || len(e.stored) < e.headBytes()):
 		return false
 	case e.isAddition():
 		return !e.isBase() && j.AreAdditions(e.bytes())
@@ -100,7 +102,7 @@ func (k *key) joinJournal(in *keyMessage, x *meeting, had, is object.Type, compl
 func takeFilter(entries []journalEntry) (filter []byte) {
 	for i, e := range entries {
 		if !e.isAddition() && len(e.bytes()) > 0 && kindOf(e.name).Type().Members.Journal.Unite != nil {
-			filter, entries[i].stored = e.bytes(), e.stored[:1+len(e.start())]
+			filter, entries[i].stored = e.bytes(), e.stored[:e.headBytes()]
 		}
 	}
 	return filter
@@ -160,7 +162,7 @@ func (k *key) rebuild(t object.Type, shape []byte, exists bool) (additions []jou
 	for _, e := range k.journalEntries() {
 		if hasState = hasState || !e.isAddition(); !e.isBase() {
 			additions = append(additions, e)
-		} else if base.name == nil || e.dot.Later(base.dot) {
+		} else if base.name == nil || e.replaces(base) {
 			base = e
 		}
 	}

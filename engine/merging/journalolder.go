@@ -1,6 +1,8 @@
 package merging
 
 import (
+	"encoding/binary"
+	"math"
 	"slices"
 
 	"hyperkv/engine/internal/datatype"
@@ -11,10 +13,46 @@ import (
 // A site below dotsLevel knows no journals. To that site a Bloom filter is parts that are ORed, and a top-k list or t-digest is one member of
 // which the later write wins. So a value has one of two forms:
 //
-//  1. While a peer is older, writes leave the older form. So does a server that becomes a site.
+//  1. Once a peer has said that it is older, writes leave the older form. So does a server that becomes a site.
 //  2. Otherwise the first write begins a journal, with the value as its base.
 //  3. Before a merge, a site gives its value the form of the arriving one, by a write of its own.
 //  4. An older site that joins later is sent each value whole, in the older form, under the dots of the anchor.
+//
+// The write of step 2 is only an addition, and its site may have an outdated value. So its base has a vintage, the time up to which the value is
+// known to be current. It yields to a value of a later vintage, in either form, and to a base that was written as such.
+
+// vintageOf is that of a value in the older form, given a member that each write renews, and what its site has settled.
+func vintageOf(member *ledger.Place, settled ledger.Vector) (number uint64) {
+	for _, s := range settled {
+		number = max(number, s.Last.Number())
+	}
+	for d := range member.Dots {
+		number = max(number, d.Number())
+	}
+	return number
+}
+
+// ownVintage is that of the data, which has the older form. A Bloom filter has the earliest: it is united with any other.
+func (k *key) ownVintage(t object.Type) uint64 {
+	if journalOf(t).Unite != nil {
+		return 0
+	}
+	k.loadMember(append(k.room(1), datatype.Of(t).Members.Kinds[0].Tag), &k.place)
+	return vintageOf(&k.place, k.partition.horizon.Settled)
+}
+
+// vintage is that of a base.
+func (e journalEntry) vintage() uint64 {
+	if e.stored[0] != markConverted {
+		return math.MaxUint64
+	}
+	return binary.LittleEndian.Uint64(e.stored[e.headBytes()-dotBytes:])
+}
+
+// replaces reports whether a base wins over a concurrent one.
+func (e journalEntry) replaces(other journalEntry) bool {
+	return e.vintage() > other.vintage() || e.vintage() == other.vintage() && e.dot.Later(other.dot)
+}
 
 // alignForm is step 3. It returns the type of the key's journal, object.None if there is none.
 func (k *key) alignForm(in *keyMessage, x *meeting) object.Type {
@@ -53,9 +91,13 @@ func (k *key) hasOnlySeenMembers(seen ledger.Vector) bool {
 // meetOlderForm ends the key's journal if a value of the older form is going to stay.
 func (k *key) meetOlderForm(t object.Type, theirs *ledger.Place, x *meeting, complete bool) {
 	j := journalOf(t)
-	isNew := theirs.Adds(x.Mine) || x.missedSettled && theirs.ShowsAny(nil)
 	unseen := slices.DeleteFunc(k.journalEntries(), func(e journalEntry) bool { return x.Theirs.Has(e.dot) })
-	switch isSeen := len(unseen) == 0 && k.anchor(j).Within(x.Theirs); {
+	isSeen, vintage := len(unseen) == 0 && k.anchor(j).Within(x.Theirs), vintageOf(theirs, x.settled)
+	if current := slices.DeleteFunc(unseen, func(e journalEntry) bool { return e.isBase() && e.vintage() < vintage }); len(current) < len(unseen) {
+		unseen, x.missedSettled = current, x.missedSettled || x.isBehind
+	}
+	isNew := theirs.Adds(x.Mine) || x.missedSettled && theirs.ShowsAny(nil)
+	switch {
 	case isSeen && isNew && (complete || j.Unite == nil):
 		k.drop(membersTable) // the arriving value replaces this one
 		return

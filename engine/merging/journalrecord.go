@@ -1,6 +1,7 @@
 package merging
 
 import (
+	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -18,11 +19,14 @@ type journalNote struct {
 	// converts says that the value had no journal before the command, and base is then its base, if it needs one.
 	converts bool
 	base     []byte
+	vintage  uint64
 }
 
-// keepsJournals reports whether writes go into journals: all sites and nodes must be able to read those.
+// keepsJournals reports whether writes go into journals: all sites and nodes must be able to read those. A stored level does not count
+// against that. It may be as outdated as the values are, and then a write in the older form would replace the current value.
 func (b *Book) keepsJournals() bool {
-	return !slices.ContainsFunc(b.levels.peers, func(site int) bool { return b.levels.named[site] < dotsLevel }) &&
+	l := &b.levels
+	return !slices.ContainsFunc(l.peers, func(site int) bool { return l.named[site] == 0 || l.isHeard[site] && l.named[site] < dotsLevel }) &&
 		!slices.ContainsFunc(b.outlets, func(o *Outlet) bool { return o.level < dotsLevel }) && b.engine.CheckLevel(dotsLevel) == nil
 }
 
@@ -31,12 +35,12 @@ func (b *Book) Additions(database int, name []byte) *datatype.Additions {
 	if b.merging || !b.keepsJournals() {
 		return nil
 	}
-	k := b.open(database, name, nil)
+	k := b.open(database, name, b.partitionOf(name))
 	hash := b.reader.FirstHash
 	b.Before(shard.Edits, database, name, hash, k.entry())
 	n := b.notes.find(shard.Edits, database, name, hash)
 	if n.journal.adds = true; n.deed == shard.Edits && !k.isJournaled(n.was) {
-		n.journal.converts, n.journal.base = true, k.base(n.was)
+		n.journal.converts, n.journal.base, n.journal.vintage = true, k.base(n.was), k.ownVintage(n.was)
 	}
 	return &n.journal.Additions
 }
@@ -62,7 +66,10 @@ func (k *key) recordJournalEdit(n *note, e keyspace.Entry) bool {
 		return false
 	case n.journal.converts:
 		k.clear(0)
-		k.writeJournal(t, n.journal.base, n.journal.Bytes)
+		if n.journal.base != nil {
+			k.writeJournalEntry(k.newJournalEntry(journalOf(t).Tags[1], markConverted, append(binary.LittleEndian.AppendUint64(nil, n.journal.vintage), n.journal.base...)))
+		}
+		k.writeJournal(t, nil, n.journal.Bytes)
 	case n.journal.adds:
 		if len(n.journal.Bytes) > 0 {
 			k.writeJournal(t, nil, n.journal.Bytes)
@@ -113,17 +120,18 @@ func (k *key) writeJournal(t object.Type, base, additions []byte) {
 	if base == nil && len(additions) == 0 { // see withAnchor
 		k.announce(anchor, k.dot(), nil, true)
 	}
-	write := func(e journalEntry) {
-		k.storeJournalEntry(e)
-		k.announce(e.name, e.dot, nil, true)
-	}
 	if base != nil {
-		write(k.newJournalEntry(j.Tags[1], markState, base))
+		k.writeJournalEntry(k.newJournalEntry(j.Tags[1], markState, base))
 	}
 	if len(additions) > 0 {
-		write(k.newJournalEntry(j.Tags[2], markAddition, additions))
+		k.writeJournalEntry(k.newJournalEntry(j.Tags[2], markAddition, additions))
 		k.boundJournal(j, 1)
 	}
+}
+
+func (k *key) writeJournalEntry(e journalEntry) {
+	k.storeJournalEntry(e)
+	k.announce(e.name, e.dot, nil, true)
 }
 
 // withAnchor appends the next name that is to be sent. The first entry of a journal takes the anchor along, which halves the names on a roll.
@@ -140,7 +148,7 @@ func (k *key) withAnchor(names [][]byte, name []byte) [][]byte {
 func (k *key) attachFilter(name []byte, p *ledger.Place) bool {
 	t := kindOf(name).Type()
 	j, w := t.Members.Journal, &p.Writes[0]
-	if j.Unite == nil || w.Value[0] != markState {
+	if j.Unite == nil || w.Value[0] == markAddition {
 		return false
 	}
 	v, ok := k.value(t.ID)

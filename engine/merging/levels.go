@@ -55,7 +55,9 @@ func (to *recipient) cannotRead(member []byte) bool {
 type levels struct {
 	// named has the level that each site has named last, 0 if it has named none.
 	named [math.MaxUint8 + 1]uint8
-	peers []int
+	// isHeard says that a level was named to this Book, and not only loaded.
+	isHeard [math.MaxUint8 + 1]bool
+	peers   []int
 	// Invariant: a partition that a gate withholds is withheld by the higher gates too.
 	gates [gateCount]gate
 	// sketched are the partitions whose digests have types of lastGatedLevel. A site below dotsLevel sums some of those otherwise.
@@ -159,7 +161,7 @@ func (b *Book) storeLevels() {
 func (b *Book) noteLevel(site, level int, partitions PartitionSet) {
 	l := &b.levels
 	changed := l.named[site] != uint8(level)
-	l.named[site] = uint8(level)
+	l.named[site], l.isHeard[site] = uint8(level), true
 	for number := range partitions.All {
 		changed = l.withhold(number, level) || changed
 	}

@@ -135,6 +135,9 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if complete || wiped {
 		k.keepLateGroups(&text)
 	}
+	if was == object.Stream && x.isDivided() {
+		k.repeatStreamsRemoval()
+	}
 	is := k.decide(&text, was, complete || wiped)
 	if k.headLoaded && !k.head.Deadline.IsZero() || x.whole && x.piece.hasHead() {
 		deadline = ledger.Longest(k.head.Deadline.Writes).Deadline

@@ -293,6 +293,20 @@ func (k *key) removeInParts(in *keyMessage, x meeting) {
 	}
 }
 
+// repeatStreamsRemoval adds the removal of the last ID to the changes, if an earlier piece has brought it. The stream has outlived that
+// for the sake of its entries, and has to end with the last of them.
+func (k *key) repeatStreamsRemoval() {
+	name := append(k.room(1), datatype.TagLastID)
+	at, isChanged := slices.BinarySearchFunc(k.changes, name, compareChange)
+	if k.loadNote(name, &k.place); isChanged || !ledger.Any(k.place.Writes, ledger.Gone) {
+		return
+	}
+	c := k.change(name)
+	if c.is = valueOf(name, &c.place); at < len(k.changes)-1 {
+		slices.SortFunc(k.changes, func(a, b change) int { return bytes.Compare(a.name, b.name) })
+	}
+}
+
 // firstNames finds the first so many divisible names of a piece.
 type firstNames struct {
 	within piece
