@@ -25,7 +25,7 @@ type Fact struct {
 // PeerStatus is how another site is.
 type PeerStatus struct {
 	Site int
-	// State is connected, connecting, paused, no-room, left-behind or unknown, and Trouble why the last link has ended or
+	// State is connected, connecting, paused, no-room, full, left-behind or unknown, and Trouble why the last link has ended or
 	// could not be made.
 	State, Trouble string
 	Facts          []Fact

@@ -59,6 +59,8 @@ type peer struct {
 	// refusal is why this site took none of some changes of the peer, as of refusedAt.
 	refusal   error
 	refusedAt time.Time
+	// From fullSince to fullAt it has said that it lacks room for this site's changes.
+	fullSince, fullAt time.Time
 
 	sent, received     atomic.Int64 // bytes
 	outgoing, incoming longFrames
@@ -135,7 +137,7 @@ func (s *Site) Pause(site int, paused bool) error {
 // A beat is two bytes for each site that its sender names: the number, and whether it is heard. Before them stand 0 and the
 // sender's feature level, which releases without levels take for a site that does not count. In the same way, 0 and a number
 // ask 0.6.0 to keep its dots if it leaves that site behind. Each site is named again with twice its feature level,
-// which earlier releases read as unheard.
+// which earlier releases read as unheard, plus 1 if the sender lacks room for its changes.
 func (ps *peers) beat(level int) (beat []byte) {
 	defer ps.lock()()
 	beat = append(beat, 0, byte(level))
@@ -144,7 +146,9 @@ func (ps *peers) beat(level int) (beat []byte) {
 			if beat = append(beat, byte(site), 0); recent(p.heard) {
 				beat[len(beat)-1] = 1
 			}
-			beat = append(beat, byte(site), byte(2*p.level.Load()))
+			if beat = append(beat, byte(site), byte(2*p.level.Load())); p.isRefused() && beat[len(beat)-1] != 0 {
+				beat[len(beat)-1]++
+			}
 		}
 		if ps.counts(site) {
 			beat = append(beat, 0, byte(site))
@@ -192,6 +196,9 @@ func (ps *peers) hear(from int, beat []byte) {
 		if beat[1] > 1 {
 			p.level.Store(int32(beat[1] / 2))
 		}
+		if beat[1] > 1 && beat[1]%2 == 1 && int(beat[0]) == ps.site {
+			sender.noteFull(now)
+		}
 		p.named = now
 	}
 }
@@ -237,9 +244,13 @@ func (ps *peers) current() (all []merging.Peer) {
 			p.crowdedOut = p.alive
 		}
 		all[i].LeftBehind = mayLeave && (overdue || p.crowdedOut.Equal(p.alive))
+		isStuck := ps.isStuck(all[i].Site, patience)
+		all[i].LeftBehind = all[i].LeftBehind || isStuck
 		all[i].IsRelayed = recent(p.relayed) && !recent(p.heard)
 		switch {
 		case !all[i].LeftBehind || p.leftBehind:
+		case isStuck:
+			ps.log.Warn("a site has no room for the changes of this one: they settle without it", "site", all[i].Site)
 		case overdue:
 			ps.log.Warn("a site has been silent for longer than peer_max_lag: changes settle without it", "site", all[i].Site)
 		default:
@@ -284,19 +295,6 @@ func (ps *peers) tell(site int, err error) {
 		}
 		p.trouble = err.Error()
 	}
-}
-
-// refusalStands is how long a refusal is reported after a link has last had it. That outlasts the pause between two links.
-const refusalStands = 3 * retryMax
-
-// noteRefusal is called at each tick of a link that refuses changes for lack of room.
-func (ps *peers) noteRefusal(site int, cause error) {
-	defer ps.lock()()
-	p := &ps.all[site]
-	if time.Since(p.refusedAt) > refusalStands {
-		ps.log.Warn("changes of another site wait until this site has room", "site", site, "err", cause)
-	}
-	p.refusal, p.refusedAt = cause, time.Now()
 }
 
 // aheadMillisMax is how far the clock of another site may be ahead without a warning.

@@ -59,8 +59,10 @@ func (s *Site) peerStatus(site int, desks []*Desk, partitions int) engine.PeerSt
 		status.State, status.Trouble = "unknown", "other sites name it, and site_peers does not"
 	case p.paused:
 		status.State, status.Trouble = "paused", ""
-	case time.Since(p.refusedAt) < refusalStands:
+	case p.isRefused():
 		status.State, status.Trouble = "no-room", p.refusal.Error()
+	case recent(p.fullAt):
+		status.State, status.Trouble = "full", "it has no room for the changes of this site"
 	case linked == partitions:
 		status.State, status.Trouble, connected = "connected", "", 1
 	case p.leftBehind:

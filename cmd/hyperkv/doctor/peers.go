@@ -270,6 +270,7 @@ func exactName(t *topology.Topology, id string) string {
 // siteAdvice is for the states in which a site is not connected.
 var siteAdvice = map[string]string{
 	"no-room":     "Delete keys, or give this site more memory or disk space. The changes of site SITE follow by themselves.",
+	"full":        "Delete keys, or give site SITE more memory or disk space. The changes of this site follow by themselves.",
 	"connecting":  "Check that the site is running, that its address in site_peers is right, and that site_password and site_tls match.",
 	"paused":      "Run CRDT.RESUME SITE to resume replication.",
 	"unknown":     "Add the site to site_peers here, or remove it at the other sites.",
@@ -299,7 +300,10 @@ func checkSites(ctx context.Context, e *exam, f *findings) (seen []string) {
 			}
 			found := f.add(Warning, "Site %d is not connected%s (%s). Its writes arrive only if another site relays them.", site, of, state).
 				advise("%s", strings.Replace(advice, "SITE", strconv.Itoa(site), 1))
-			if state == "no-room" {
+			switch state {
+			case "full":
+				found.Level, found.Text = Problem, fmt.Sprintf("Writes of this site wait%s, because site %d has no room for them.", of, site)
+			case "no-room":
 				found.Level, found.Text = Problem, fmt.Sprintf("Writes of site %d wait%s, because this site has no room for them.", site, of)
 			}
 			if strings.Contains(troubles[site], "duplicate site_id") {

@@ -46,6 +46,21 @@ func TestSitesThatHaveFilledApartKeepTheirLimits(t *testing.T) {
 	}
 }
 
+func TestFullSiteDoesNotFillItsPeerWithTombstones(t *testing.T) {
+	all := startSites(t, 2, "--max-memory", "40mb", "--eviction-policy", "noeviction")
+	healthy, full := all[1], all[0]
+	full.do("CONFIG SET maxmemory 4mb")
+	testkit.Load(t, healthy.Conn, 6000, func(i int) []string { return []string{"SET", fmt.Sprint("k", i), strings.Repeat("v", 1000)} })
+	healthy.await("it has no room", "CRDT.STATUS")
+	session := func(i int) string { return fmt.Sprint(strings.Repeat("s", 1000), i) }
+	testkit.Load(t, healthy.Conn, 11_000, func(i int) []string { return []string{"SET", session(i), "v"} })
+	testkit.Load(t, healthy.Conn, 11_000, func(i int) []string { return []string{"DEL", session(i)} })
+	healthy.await("crdt_ledger_keys:0", "INFO", "crdt")
+	full.do("CONFIG SET maxmemory 40mb")
+	agree(all...)
+	full.await("(integer) 6000", "DBSIZE")
+}
+
 // The new fields come first in the order of a pass, and do not fit beside the old ones.
 func TestFullSiteGetsTheRemovalsBehindWhatItRefuses(t *testing.T) {
 	for name, replace := range map[string]func(s *site, fill func(key, prefix string)){
