@@ -126,10 +126,13 @@ func (s *Store) take(a Anchor) (state State, beside keyless.State) {
 			sh.Do(func() { more = sh.AheadSlice() })
 		}
 	}
-	w.pending.Append(new(ahead.take()))
+	batches := []*backend.Batch{new(ahead.take())}
 	for i := range sinks {
-		w.pending.Append(&sinks[i].batch)
-		sinks[i].batch = backend.Batch{}
+		batches = append(batches, &sinks[i].batch)
+	}
+	w.pending.Append(batches...)
+	for _, b := range batches {
+		*b = backend.Batch{}
 	}
 	return state, beside
 }

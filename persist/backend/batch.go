@@ -89,15 +89,24 @@ func (b *Batch) DeleteSegments(t Table, number uint64) {
 	b.changes = append(b.changes, Change{Op: DeleteSegments, Table: t, Key: Key{Number: number}})
 }
 
-// Append adds the changes of another, whose memory it shares from then on. The other takes no further changes while this one is used.
-func (b *Batch) Append(other *Batch) {
-	if len(b.changes) == 0 { // a flush at a site leaves a million
-		b.changes = other.changes
+// Append adds the changes of others, whose memory it shares from then on. They take no further changes while this one is used.
+// A flush at a site leaves a million, so the list is copied at most once, and has room for a few more.
+func (b *Batch) Append(others ...*Batch) {
+	if len(b.changes) == 0 && len(others) == 1 {
+		b.changes = others[0].changes
 	} else {
-		b.changes = append(b.changes, other.changes...)
+		count := 0
+		for _, other := range others {
+			count += len(other.changes)
+		}
+		b.changes = slices.Grow(b.changes, count+count/64)
+		for _, other := range others {
+			b.changes = append(b.changes, other.changes...)
+		}
 	}
-	b.bytes += other.bytes
-	b.freedBytes, b.pooled = b.freedBytes+other.freedBytes, append(b.pooled, other.pooled...)
+	for _, other := range others {
+		b.bytes, b.freedBytes, b.pooled = b.bytes+other.bytes, b.freedBytes+other.freedBytes, append(b.pooled, other.pooled...)
+	}
 }
 
 // AddFreed notes about how long the records are that some of the batch's deletes remove. It is a hint for a backend
