@@ -296,14 +296,13 @@ func (k *key) removeInParts(in *keyMessage, x meeting) {
 // repeatStreamsRemoval adds the removal of the last ID to the changes, if an earlier piece has brought it. The stream has outlived that
 // for the sake of its entries, and has to end with the last of them.
 func (k *key) repeatStreamsRemoval() {
-	name := append(k.room(1), datatype.TagLastID)
-	at, isChanged := slices.BinarySearchFunc(k.changes, name, compareChange)
-	if k.loadNote(name, &k.place); isChanged || !ledger.Any(k.place.Writes, ledger.Gone) {
+	at, isChanged := slices.BinarySearchFunc(k.changes, nameLastID, compareChange)
+	if k.loadNote(nameLastID, &k.place); isChanged || !ledger.Any(k.place.Writes, ledger.Gone) {
 		return
 	}
-	c := k.change(name)
-	if c.is = valueOf(name, &c.place); at < len(k.changes)-1 {
-		slices.SortFunc(k.changes, func(a, b change) int { return bytes.Compare(a.name, b.name) })
+	c := k.change(nameLastID)
+	if c.is = valueOf(nameLastID, &c.place); at < len(k.changes)-1 {
+		slices.SortFunc(k.changes, func(a, b change) int { return compareChange(a, b.name) })
 	}
 }
 
