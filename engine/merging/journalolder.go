@@ -34,7 +34,7 @@ func vintageOf(member *ledger.Place, settled ledger.Vector) (number uint64) {
 
 // ownVintage is that of the data, which has the older form. A Bloom filter has the earliest: it is united with any other.
 func (k *key) ownVintage(t object.Type) uint64 {
-	if journalOf(t).Unite != nil {
+	if journalOf(t).Unite != nil || k.partition == nil { // which is on its way, and records nothing
 		return 0
 	}
 	k.loadMember(append(k.room(1), datatype.Of(t).Members.Kinds[0].Tag), &k.place)
