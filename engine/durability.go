@@ -182,7 +182,7 @@ func (r *Replayer) Play(database int, args [][]byte, shared bool) error {
 	if c.Flags&DenyOOM != 0 && !shard.Affords(args) {
 		return resp.ErrNoMemory
 	}
-	if database >= shard.LedgerFirst && !r.e.Shards.KeepsLedger() {
+	if r.e.DiscardsLedger(database) {
 		return nil
 	}
 	if c.Run == nil || !r.e.Stores(database, c) {
@@ -206,6 +206,16 @@ func (r *Replayer) Play(database int, args [][]byte, shared bool) error {
 func (r *Replayer) runOnAll(c *Command, database int, args [][]byte) (err error) {
 	r.all.Run(false, func(call *shard.Call) { err = r.run(call, c, database, args) })
 	return err
+}
+
+// DiscardsLedger is asked for each stored database that is loaded. It reports whether that is CRDT metadata which this server does not keep,
+// and then sets IsSiteCopy.
+func (e *Engine) DiscardsLedger(database int) bool {
+	if database < shard.LedgerFirst || e.Shards.KeepsLedger() {
+		return false
+	}
+	e.IsSiteCopy.Store(true)
+	return true
 }
 
 // Stores says that a record may have a command in a database: one of those that clients have, or one of the ledger.

@@ -349,6 +349,14 @@ func (s *Shard) measureLedger() {
 	f.bytes, f.free, f.sweeping = f.bytes+l.size.bytes-was.bytes, f.free+l.size.free-was.free, f.sweeping+l.size.sweeping-was.sweeping
 }
 
+// HasLedger reports whether the shard has CRDT metadata. Owned by the turn.
+func (s *Shard) HasLedger() bool {
+	for range s.LedgerDatabases() {
+		return true
+	}
+	return false
+}
+
 // DropLedger gives back the memory of those databases of the ledger that are empty, or of all. It is not
 // recorded. Owned by the turn, outside a unit.
 func (s *Shard) DropLedger(all bool) {

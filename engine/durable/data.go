@@ -337,7 +337,12 @@ func (d *Data) stagedBytes() int {
 func (d *Data) dropLedger() {
 	if set := d.engine.Shards; set.KeepsLedger() {
 		for _, s := range set.Shards {
-			s.Do(func() { s.DropLedger(true) })
+			s.Do(func() {
+				if s.HasLedger() {
+					d.engine.IsSiteCopy.Store(true)
+				}
+				s.DropLedger(true)
+			})
 		}
 	}
 }

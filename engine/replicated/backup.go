@@ -154,7 +154,7 @@ func (b *backup) take(ctx context.Context) (begun bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	beside.IsSiteCopy = t.Site.ID != 0 && !b.Ledger
+	beside.IsSiteCopy = t.Site.IsCopy() || t.Site.ID != 0 && !b.Ledger
 	salvaged := b.planSalvage(ctx, t, leaderless)
 	kind := "backup"
 	if t.Move != nil {

@@ -99,7 +99,8 @@ func (d *Dataset) bringData() error {
 	} else if _, err := data.Play(d.ctx); err != nil {
 		return fmt.Errorf("%w; \"hyperkv check %s\" says what is there", err, shell.QuoteAbs(d.o.Config.DataDir))
 	}
-	if t := d.node.Topology(); inheritsAsSite(t) && site == 0 && e.IsSiteCopy.Load() {
+	isCopy := site == 0 && e.IsSiteCopy.Load()
+	if isCopy && d.node.Topology().Site.ID != 0 {
 		if err := d.o.Config.RefusalOfSiteCopy(); err != nil {
 			return err
 		}
@@ -130,7 +131,9 @@ func (d *Dataset) bringData() error {
 	}
 	return d.changeAtLast(func(t *topology.Topology) {
 		if t.Heir != "" {
-			t.Heir = ""
+			if t.Heir = ""; isCopy && t.Site.ID == 0 {
+				t.Site.Since = t.Epoch
+			}
 			d.sharing.enter(users, t) // with the topology that lets clients at the keys
 			t.EndIntake(d.node.ID())
 		}

@@ -122,7 +122,7 @@ func (s *Salvage) copyOf(ctx context.Context, number int) (*groupCopy, error) {
 func (s *Salvage) Write(ctx context.Context, write func(piece []byte) error) error {
 	beside, err := entries(s.topology.Shared).keyless()
 	if err == nil {
-		beside.IsSiteCopy = s.topology.Site.ID != 0
+		beside.IsSiteCopy = s.topology.Site.IsCopy() || s.topology.Site.ID != 0
 		err = write(beside.Block(true))
 	}
 	if err != nil {

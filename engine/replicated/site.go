@@ -112,12 +112,18 @@ func (s *state) adoptSite(site topology.Site) {
 	s.exclusive(func(*shard.Call) { s.setSite(site) })
 }
 
-// requireSiteID refuses a node of a site that has only lost its setting. If all nodes had, the cluster would drop its ledger.
+// requireSiteID refuses a node of a site that has only lost its setting. If all nodes had, the cluster would drop its ledger. Once it has,
+// the start with a site_id is refused instead.
 func (d *Dataset) requireSiteID() error {
-	if t := d.files.known; t != nil && t.Site.ID != 0 {
-		if self := t.Node(d.node.ID()); self != nil && self.Site != 0 {
-			return d.o.Config.RefusalOfFormerSite()
-		}
+	t := d.files.known
+	if t == nil {
+		return nil
+	}
+	if t.Site.IsCopy() && d.o.Params.Int("site_id") != 0 {
+		return d.o.Config.RefusalOfSiteCopy()
+	}
+	if self := t.Node(d.node.ID()); t.Site.ID != 0 && self != nil && self.Site != 0 {
+		return d.o.Config.RefusalOfFormerSite()
 	}
 	return nil
 }

@@ -99,7 +99,7 @@ func (l *Loader) loadKey(body *rdb.Body, key *rdb.Key, s *shard.Shard) error {
 	if err := l.vet(key, hash); err != nil {
 		return err
 	}
-	if l.owner == nil && l.e.Shards.Of(key.Name, hash) != s || ofLedger && !l.e.Shards.KeepsLedger() {
+	if l.e.DiscardsLedger(key.Database) || l.owner == nil && l.e.Shards.Of(key.Name, hash) != s {
 		return wrong(key, body.Value(key.Type, rdb.Nothing{}))
 	}
 	l.args[1] = key.Name

@@ -81,7 +81,7 @@ func (s *Store) loadDirectory(state *State, shards map[int]bool, progress func(b
 			return true
 		}
 		if number >= shard.LedgerFirst {
-			return !set.KeepsLedger() || number >= shard.LedgerFirst+databases*shard.LedgerTables
+			return s.engine.DiscardsLedger(number) || number >= shard.LedgerFirst+databases*shard.LedgerTables
 		}
 		return number < 0 || number >= databases
 	})

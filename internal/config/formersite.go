@@ -18,6 +18,6 @@ func (c *Config) RefusalOfSiteCopy() error {
 	if c.Text("site_accept_copy") == "yes" {
 		return nil
 	}
-	return Invalid(fmt.Errorf("data_dir %s has a copy of a site without its CRDT metadata, as a replica's backup or an export is, and would replace "+
+	return Invalid(fmt.Errorf("data_dir %s has the data of a site without its CRDT metadata, as from a replica, an export or a start with site_id 0, and would replace "+
 		"newer values at the other sites: start with an empty data_dir. If no other site has the data, set site_accept_copy for this start", c.DataDir))
 }

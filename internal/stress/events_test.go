@@ -26,6 +26,7 @@ var events = []*entry{
 	{name: "empty-volume", traits: "disaster", needs: "links !disaster", begin: emptyVolume},
 	{name: "old-volume", traits: "disaster", needs: "sites !nodes !disaster", begin: oldVolume},
 	{name: "exported-volume", traits: "disaster empty-volume", needs: "sites !nodes !disaster", begin: exportedVolume, weight: 0.5},
+	{name: "standalone-volume", traits: "disaster empty-volume", needs: "sites !nodes !disaster", begin: standaloneVolume, weight: 0.5},
 	{name: "forget-site", traits: "outage", needs: "sites !nodes", begin: forgetSite, weight: 0.5},
 	{name: "loss", traits: "disaster outage", needs: "nodes|three-sites !disaster !followed", begin: loss},
 
@@ -151,11 +152,25 @@ func exportedVolume(w *world, s *server) func() {
 	return end
 }
 
+// standaloneVolume is an operator who makes a site's old backup standalone, starts the site on that, and then on an empty volume.
+func standaloneVolume(w *world, s *server) func() {
+	end := oldVolume(w, s)
+	s.startBySlip(append(s.flagsWithoutSite(), "--site-id", "0"))
+	s.startBySlip(s.flags())
+	w.must(os.RemoveAll(s.dataDir()))
+	return end
+}
+
+func (s *server) flagsWithoutSite() []string {
+	flags := s.flags()
+	at := slices.Index(flags, "--site-id")
+	return slices.Delete(flags, at, at+4)
+}
+
 // forgetSite is an operator who once starts a site without its settings.
 func forgetSite(w *world, s *server) func() {
-	end, flags := keepDown(w, s), s.flags()
-	at := slices.Index(flags, "--site-id")
-	s.startBySlip(slices.Delete(flags, at, at+4))
+	end := keepDown(w, s)
+	s.startBySlip(s.flagsWithoutSite())
 	return end
 }
 

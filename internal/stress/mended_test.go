@@ -80,6 +80,7 @@ var mendedStories = []string{
 	"seed=6 setup=two-sites apps=products value=10KB fill=400% events=cut@0:0-9,old-volume@0:0-0",
 	// A start without the site's settings, or on an export, made old data new.
 	"seed=12 setup=two-sites apps=carts,products fill=40% events=forget-site@0:2-4,exported-volume@1:6-8",
+	"seed=13 setup=two-sites apps=carts,products fill=40% events=standalone-volume@1:6-8",
 	// A site that was put back into site_peers wrote all its keys anew.
 	"seed=11 setup=two-sites apps=carts,products fill=40% events=unpeer@0:1-9",
 	// A site took a partition or a collection, or its backlog, at once.

@@ -114,7 +114,7 @@ func (w *world) preload() bool {
 	}
 	w.restedAt = w.now()
 	w.hasCanaries.Store(true)
-	return !w.has("old-volume|exported-volume") || w.require(toolFails, onEach(w.members(), func(s *server) error {
+	return !w.has("old-volume|exported-volume|standalone-volume") || w.require(toolFails, onEach(w.members(), func(s *server) error {
 		return errors.Join(os.RemoveAll(s.oldBackup()), w.tool("backup", s.dataDir(), s.oldBackup()))
 	}))
 }

@@ -15,6 +15,9 @@ type Site struct {
 	Since uint64 `json:"since"`
 }
 
+// IsCopy reports whether the cluster has the data of a site without its CRDT metadata: it was a site, or was bootstrapped from one.
+func (s Site) IsCopy() bool { return s.ID == 0 && s.Since != 0 }
+
 // WantedSite is the ID on the cards of the nodes that stay, if they agree.
 func (t *Topology) WantedSite() (id int, agreed bool) {
 	for _, n := range t.Nodes {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -87,11 +88,7 @@ func (s *single) hasKeys() bool {
 
 func (s *single) hasLedger() (has bool) {
 	for _, sh := range s.engine.Shards.Shards {
-		sh.Do(func() {
-			for range sh.LedgerDatabases() {
-				has = true
-			}
-		})
+		sh.Do(func() { has = has || sh.HasLedger() })
 	}
 	return has
 }
@@ -106,7 +103,8 @@ func (s *single) WriteMetrics(w io.Writer) {
 
 // beginSite lets all shards write their ledgers, before anything changes.
 func (s *single) beginSite() error {
-	if err := s.engine.Config().RefusalOfSiteCopy(); err != nil && s.engine.IsSiteCopy.Load() && s.hasKeys() && !s.hasLedger() {
+	converts := s.hasKeys() && !s.hasLedger()
+	if err := s.engine.Config().RefusalOfSiteCopy(); err != nil && converts && s.engine.IsSiteCopy.Load() {
 		return err
 	}
 	s.engine.IsSiteCopy.Store(false)
@@ -117,7 +115,26 @@ func (s *single) beginSite() error {
 		all.Go(func() { sh.DoLong(func() { _, errs[i] = s.site.Begin(sh, merging.PartitionsOf(sh), s.commitSite) }) })
 	}
 	all.Wait()
-	return errors.Join(errs...)
+	if err := errors.Join(errs...); err != nil || !converts {
+		return err
+	}
+	return s.keepConversion()
+}
+
+// keepConversion saves the new ledger where no AOF has it. Otherwise the next start would take the same keys for new writes again.
+func (s *single) keepConversion() error {
+	durability := s.engine.Durability()
+	if !s.Keeps() || durability.Logged() {
+		return nil
+	}
+	over, err := durability.Snapshot(engine.SnapshotRewrite, false)
+	if err == nil {
+		err = <-over
+	}
+	if err != nil {
+		return fmt.Errorf("save the CRDT metadata of the new site: %w", err)
+	}
+	return nil
 }
 
 func (s *single) commitSite(context.Context) error {

@@ -88,3 +88,38 @@ func TestClusterFromAPlainServerAddsItsKeysToTheOtherSite(t *testing.T) {
 	c.server.await("21000", "DBSIZE")
 	c.agree()
 }
+
+func TestConversionWithoutAnAOFHappensOnce(t *testing.T) {
+	for _, backend := range []string{"memory", "lmdb"} {
+		t.Run(backend, func(t *testing.T) {
+			all, flags := newSites(t, 2), []string{"--aof-enabled=no", "--storage-backend", backend}
+			a, b := all[0], all[1]
+			b.startWith(append(flags, "--data-dir", b.dir))
+			b.do("SET price old", "SET account 1")
+			b.server.Stop()
+			a.start()
+			b.start(flags...)
+			agree(b, a)
+			b.kill()
+			a.do("SET price new", "DEL account")
+			b.start(flags...)
+			agree(a, b)
+			testkit.Expect(t, a, "1) \"new\"\n2) (nil)", "MGET", "price", "account")
+		})
+	}
+}
+
+func TestClusterFromAFormerSiteBecomesNoSite(t *testing.T) {
+	c := newCluster(t)
+	c.Start(t, 0, append(c.asSite(), "--enable-clustering=no", "--join", "")...)
+	c.client(0).do("SET text old")
+	c.Nodes[0].Stop()
+	c.found()
+	c.client(1).await(`"old"`, "GET", "text")
+	c.Nodes[0].Stop()
+	_ = c.Launch(t, 0, c.asSite()...)
+	if _, err := c.Nodes[0].Wait(patience); err != nil {
+		t.Fatal(err)
+	}
+	systemtest.Contains(t, c.Nodes[0].Log(), "site_accept_copy")
+}

@@ -124,7 +124,13 @@ func TestClusterBecomesASiteAndNoneAndOneAgain(t *testing.T) {
 	c.client(0).do("RPUSH l x", "SET off v", "XADD x 1-1 f v")
 	c.server.do("SET on v")
 
-	c.restart(c.asSite(), 0, 1, 2)
+	c.Nodes[0].Stop()
+	_ = c.Launch(t, 0, c.asSite()...)
+	if _, err := c.Nodes[0].Wait(patience); err != nil || !strings.Contains(c.Nodes[0].Log(), "site_accept_copy") {
+		t.Fatalf("a former site becomes one again without its metadata: %v\n%s", err, c.Nodes[0].Log())
+	}
+	c.Start(t, 0, noSite...)
+	c.restart(append(c.asSite(), "--site-accept-copy", "yes"), 0, 1, 2)
 	c.client(2).await(`"v"`, "GET", "on")
 	c.server.await(`"v"`, "GET", "off")
 	c.agree()

@@ -31,21 +31,37 @@ func TestCopyOfASiteWithoutMetadataStartsNoSite(t *testing.T) {
 		}
 		systemtest.Succeeds(t, append([]string{"export", "-o", filepath.Join(into, "dump.rdb")}, source...)...)
 	}
-	for _, origin := range []string{"replica", "replica --storage-backend=lmdb", "export of a server", "export of a directory"} {
+	for _, origin := range []string{
+		"replica", "replica --storage-backend=lmdb", "export of a server", "export of a directory",
+		"standalone", "standalone --storage-backend=lmdb",
+		"rewritten", "rewritten --aof-enabled=no", "rewritten --storage-backend=lmdb",
+	} {
 		t.Run(origin, func(t *testing.T) {
 			all := newSites(t, 2)
 			a, restored := all[0], all[1]
 			a.start("--repl-diskless-sync-delay", "0")
 			a.do("SET k v")
+			origin, flag, _ := strings.Cut(origin, " --")
 			var flags []string
+			if flag != "" {
+				flags = []string{"--" + flag}
+			}
 			switch origin {
+			case "standalone", "rewritten":
+				restored.start(flags...)
+				restored.await(`"v"`, "GET", "k")
+				restored.server.Stop()
+				restored.startWith(append(flags, "--data-dir", restored.dir, "--site-id", "0"))
+				if origin == "rewritten" {
+					restored.do("SAVE")
+				}
+				restored.server.Stop()
 			case "export of a server":
 				export(t, restored.dir, "--from", a.server.Addr)
 			case "export of a directory":
 				a.server.Stop()
 				export(t, restored.dir, a.dir)
 			default:
-				flags = strings.Fields(origin)[1:]
 				backUpReplica(t, a.server.Addr, restored.dir, flags)
 			}
 			for range 2 {

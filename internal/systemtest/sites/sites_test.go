@@ -219,7 +219,7 @@ func TestOnForExistingDataAndOffAndOnAgain(t *testing.T) {
 	b.do("RPUSH l x", "SET off v")
 	b.kill()
 	a.do("SET on v")
-	b.start()
+	b.start("--site-accept-copy", "yes")
 	b.await(`"v"`, "GET", "on")
 	agree(b, a)
 	testkit.Expect(t, a, "(integer) 4", "LLEN", "l")
