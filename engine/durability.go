@@ -227,7 +227,7 @@ func (e *Engine) Stores(database int, c *Command) bool {
 }
 
 // ledgerCommands are those in which the changes of a ledger are recorded.
-var ledgerCommands = []string{"set", "hset", "del", "hdel", "rpush", "lpush", "linsert", "lrem", "ltrim", "lsplice", "zadd", "zrem", "zremrangebyrank", "restore", "setrange"}
+var ledgerCommands = []string{"set", "hset", "del", "hdel", "rpush", "lpush", "linsert", "lrem", "ltrim", "lsplice", "zadd", "zrem", "zremrangebyrank", "restore", "setrange", "crdt.clear"}
 
 // run runs a command with a call whose shards' turns are held.
 func (r *Replayer) run(call *shard.Call, c *Command, database int, args [][]byte) error {

@@ -41,7 +41,7 @@ func (o *Outlet) lookAhead(due []int) (waits bool) {
 // eachRead visits the names for which say would look at the data in the planned step of a partition.
 func (o *Outlet) eachRead(number int, visit func(named)) {
 	p, to := o.book.partitions[number], o.peers[number]
-	kind := to.nextKind(p)
+	kind := o.nextKind(p)
 	if kind != kindWhole && kind != kindChanges {
 		return
 	}

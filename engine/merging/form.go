@@ -17,6 +17,12 @@ type form struct {
 	shape datatype.ShapeID
 }
 
+// A datedForm is a form with the dot of its last change.
+type datedForm struct {
+	form
+	latest ledger.Dot
+}
+
 // journalShape stands for the shape of a value with a journal, which merges with that of any other.
 var journalShape = datatype.ShapeID(bytes.Repeat([]byte{0xff}, len(datatype.ShapeID{})))
 
@@ -105,6 +111,9 @@ func (k *key) latestForm(text *change, complete bool) (f form, conflict bool) {
 			if d.Later(latest) {
 				f, latest = other, d
 			}
+		}
+		if other == k.rest.form && k.rest.latest.Later(latest) {
+			f, latest = other, k.rest.latest
 		}
 	}
 	if text.is.Exists {

@@ -48,6 +48,8 @@ type key struct {
 	packedHead []byte
 	// piece limits notedNames and shownNames.
 	piece piece
+	// rest is what the piece that is being merged says of the whole collection.
+	rest datedForm
 	// recorded is what a command has done to the key, nil unless that is being recorded.
 	recorded  *note
 	own       ledger.Dot   // see dot

@@ -93,7 +93,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	e := k.entry()
 	was, deadline := typeOf(e), deadlineOf(e)
 	cleared := in.all && (x.isDivided() || !x.Mine.HasAll(in.head.Clears))
-	k.changes = k.changes[:0]
+	k.changes, k.rest = k.changes[:0], restOf(in, x.Mine)
 	text := change{}
 	if !x.piece.hasHead() {
 		text.was = k.fillText()

@@ -26,6 +26,7 @@ import (
 //	digest    seen │ sum 8                              of the keys whose types every release knows
 //	full      the same, of all types that both sites know    unless some are withheld: see levels.go
 //	key       1, or 2 if it has all members │ database │ name │ head │ how many │ (name │ place) …
+//	piece     3 │ latest dot │ key                      of a collection in pieces: see pieces.go
 //
 // From an Inlet:
 //
@@ -52,6 +53,7 @@ const (
 	endOfKeys = iota
 	someMembers
 	allMembers
+	pieceOfKey
 )
 
 const (
@@ -135,6 +137,8 @@ type keyMessage struct {
 	all     bool
 	head    ledger.Head
 	members []member // in the order of their names
+	// latest is the dot of the last change among all members, of which this is a piece. It is Settled otherwise.
+	latest ledger.Dot
 }
 
 type member struct {
@@ -147,6 +151,9 @@ type member struct {
 // read is false at the end of a message.
 func (m *keyMessage) read(r *ledger.Reader) bool {
 	what := r.Byte()
+	if m.latest = ledger.Settled; what == pieceOfKey {
+		m.latest, what = ledger.Dot(r.Word()), r.Byte()
+	}
 	if what == endOfKeys {
 		return false
 	}

@@ -30,6 +30,8 @@ type Outlet struct {
 	search   *search
 	searched int   // bytes that searches have put on the roll
 	asked    waves // whole, and not searched for yet
+	// omitted are the partitions of which changed lacks some names: see omits.
+	omitted PartitionSet
 	// wave counts the partitions that are searched, and not sent yet.
 	wave      int
 	transfers bool // see Transfers
@@ -177,7 +179,7 @@ func (o *Outlet) note(number int, n *named, hash uint64, own bool) {
 		return
 	}
 	if !own {
-		if to := o.peers[number]; !to.wanted && to.seen.Has(n.dot) {
+		if to := o.peers[number]; !to.wanted && (to.seen.Has(n.dot) || o.omits(number, n.dot)) {
 			return
 		}
 	}
@@ -265,6 +267,7 @@ func (o *Outlet) tick() {
 		o.overflow, o.changed = true, roll{}
 		o.wake()
 	}
+	o.searchOmitted()
 	for number := range o.partitions.All {
 		p, to := o.book.partitions[number], o.peers[number]
 		if !o.isDue.Has(number) && !to.wanted {
@@ -344,7 +347,7 @@ func (o *Outlet) searchOn() (more bool) {
 	}
 	before := o.changed.bytes
 	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { // a peer gets no changes until it has the floor
-		return !o.peers[number].seen.Has(d) && !o.book.partitions[number].horizon.Floor.Has(d)
+		return !o.peers[number].seen.Has(d) && !o.book.partitions[number].horizon.Floor.Has(d) && !o.omits(number, d)
 	})
 	if o.changed.bytes > before {
 		o.book.catchUp()
@@ -364,8 +367,8 @@ func (o *Outlet) searchOn() (more bool) {
 }
 
 // nextKind is that of the message which is due of a partition, 0 for none. A digest may follow one with keys.
-func (to *peer) nextKind(p *partition) byte {
-	switch {
+func (o *Outlet) nextKind(p *partition) byte {
+	switch to := o.peers[p.number]; {
 	case to.searched:
 		return kindWhole
 	case to.wanted:
@@ -375,6 +378,8 @@ func (to *peer) nextKind(p *partition) byte {
 			return kindOffer
 		}
 		return 0
+	case o.omitted.Has(p.number) && !to.seen.Covers(p.floorAhead):
+		return kindDigest
 	case to.seen.Covers(p.seen) && !to.relays || !p.seen.Covers(to.floor): // in the second case this site is offered the partition
 		return kindDigest
 	}
@@ -385,7 +390,7 @@ func (to *peer) nextKind(p *partition) byte {
 func (o *Outlet) say(dst []byte, p *partition, to *peer) []byte {
 	o.isDue.Remove(p.number)
 	o.postponed.Remove(p.number)
-	switch kind := to.nextKind(p); {
+	switch kind := o.nextKind(p); {
 	case kind == 0:
 		return dst
 	case kind == kindOffer:
@@ -448,7 +453,7 @@ func (o *Outlet) appendKeys(dst []byte, p *partition, to *peer, ranges ledger.Ra
 		switch first := &names[0]; {
 		case o.leftOut != nil && o.leftOut.has(o.book.open(first.database, first.key, p)):
 		case pieceOf(&ranges, first.database, first.key) != piece{}:
-			dst = o.book.open(first.database, first.key, p).appendPiece(dst, pieceOf(&ranges, first.database, first.key), names)
+			dst = o.book.open(first.database, first.key, p).appendPiece(dst, pieceOf(&ranges, first.database, first.key), names, &to.divided)
 		case to.searched:
 			dst = o.book.open(first.database, first.key, p).appendWhole(dst)
 		case fresh && !mayBeAhead && !slices.ContainsFunc(names, func(n named) bool { return len(n.sent) == 0 || o.book.key.to.cannotRead(n.member) }):

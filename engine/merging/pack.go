@@ -198,6 +198,19 @@ func (k *key) unpack(member []byte) {
 	p.remove(print)
 }
 
+// eachPacked visits the stored forms of all packed members, which are borrowed.
+func (k *key) eachPacked(visit func(stored []byte)) {
+	p, _ := k.openPack(k.partition, k.database, k.reader.FirstHash, []byte{})
+	for number := range p.buckets {
+		_, bucket := p.bucket(number)
+		for _, entry := range bucket.Entries {
+			if entry.Print() != 0 {
+				visit(entry.Stored())
+			}
+		}
+	}
+}
+
 // dropPack removes all packed members.
 func (k *key) dropPack() {
 	p, _ := k.openPack(k.partition, k.database, k.reader.FirstHash, []byte{})

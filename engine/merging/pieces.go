@@ -21,6 +21,8 @@ import (
 // The first piece has the head and all members that are not divisible, such as the groups of a stream. Each later message with
 // entries repeats the groups, only so that their acknowledgements count for those entries. A piece with all members removes only those that lie in it.
 //
+// Each piece names the latest dot of the whole collection, so a conflict of types is decided the same way for all pieces.
+//
 // Neither end keeps a list of the members. Each walks all of them for each piece, so the pieces grow with the key.
 
 // A piece is the members of a key from one name up to another. An empty name is no bound.
@@ -141,8 +143,52 @@ func (k *key) sendsAll(seen ledger.Vector) bool {
 	return seen == nil || !seen.HasAll(k.loadHead().Clears)
 }
 
+// A dividedKey keeps the latest dot of a collection from its first piece on.
+type dividedKey struct {
+	database int
+	hash     uint64
+	latest   ledger.Dot
+}
+
+// latestMemberDot is the dot of the last change of a member that the key still has.
+func (k *key) latestMemberDot() (latest ledger.Dot) {
+	meet := func(stored []byte) {
+		if k.place.Load(stored) != nil || !k.place.Adds(nil) {
+			return
+		}
+		for d := range k.place.Dots {
+			if d.Later(latest) {
+				latest = d
+			}
+		}
+	}
+	if h, ok := k.members(); ok {
+		h.Each(func(_, note object.Element, _ int64) bool {
+			k.buffer = note.Append(k.buffer[:0])
+			meet(k.buffer)
+			return true
+		})
+	}
+	k.eachPacked(meet)
+	return latest
+}
+
+// restOf returns what a piece says of the members that have yet to arrive.
+func restOf(in *keyMessage, seen ledger.Vector) (rest datedForm) {
+	if !seen.Has(in.latest) {
+		if at := slices.IndexFunc(in.members, func(m member) bool { return m.place.ShowsAny(nil) || m.place.Adds(nil) }); at >= 0 {
+			return datedForm{formOf(in.members[at].name), in.latest}
+		}
+	}
+	return rest
+}
+
 // appendPiece is appendWhole or appendNews for a piece.
-func (k *key) appendPiece(dst []byte, p piece, names []named) []byte {
+func (k *key) appendPiece(dst []byte, p piece, names []named, last *dividedKey) []byte {
+	if hash := k.reader.FirstHash; p.hasHead() || last.database != k.database || last.hash != hash {
+		*last = dividedKey{k.database, hash, k.latestMemberDot()}
+	}
+	dst = ledger.AppendDot(append(dst, pieceOfKey), last.latest)
 	switch k.piece = p; {
 	case p.hasHead() && k.to.whole:
 		return k.appendWhole(dst)

@@ -113,8 +113,12 @@ func (k *key) recordDeadline(n *note, e keyspace.Entry) {
 
 // set replaces what a place has that is as it was stored.
 func (k *key) set(p *ledger.Place, w ledger.Write) {
+	setStored(p, w, k.partition.horizon.Settled)
+}
+
+func setStored(p *ledger.Place, w ledger.Write, settled ledger.Vector) {
 	if len(p.Runs) > 0 {
-		p.Runs = slices.DeleteFunc(p.Runs, func(r ledger.Run) bool { return k.partition.horizon.Settled.Has(r.Last) })
+		p.Runs = slices.DeleteFunc(p.Runs, func(r ledger.Run) bool { return settled.Has(r.Last) })
 	}
 	p.Set(w)
 }
@@ -136,36 +140,6 @@ func (k *key) add(p *ledger.Place, was, is ledger.Value, rule ledger.Rule) {
 	}
 	if !p.AddUpTo(is.Bytes, k.dot(), k.partition.closed) {
 		p.Set(ledger.Write{Dot: k.dot(), State: ledger.Shown})
-	}
-}
-
-// clear records that all members have gone. Only those with additions keep a note, of how much was seen.
-// expiredAt is the key's deadline if that has removed them.
-func (k *key) clear(expiredAt int64) {
-	k.loadHead().Clears.Add(k.dot())
-	k.drop(positionsTable)
-	k.dropPack()
-	var counted [][]byte
-	if h, ok := k.members(); ok {
-		var stored []byte
-		h.Each(func(name, value object.Element, _ int64) bool {
-			if value.Len() == dotBytes { // a dot alone
-				return true
-			}
-			stored = value.Append(stored[:0])
-			if k.place.Load(stored) == nil && len(k.place.Runs) > 0 {
-				if kept := k.keepElement(name); !isInner(kept) {
-					counted = append(counted, kept, k.keep(stored))
-				}
-			}
-			return true
-		})
-	}
-	k.drop(membersTable)
-	for pair := range slices.Chunk(counted, 2) {
-		_ = k.place.Load(pair[1]) // as above
-		k.set(&k.place, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: expiredAt})
-		k.storeMember(pair[0], &k.place) // and is sent with the head, as all members are
 	}
 }
 

@@ -39,6 +39,8 @@ type pass struct {
 	beganTick int
 	// relays says that a pass is due for the sake of ranges that are ahead.
 	relays bool
+	// divided is the last key that was sent in pieces.
+	divided dividedKey
 }
 
 // A wish is what a site has asked of the steps of a whole partition: see kindWantInSteps.
@@ -67,7 +69,7 @@ func (b *Book) atomicLoad() int {
 // plan chooses the ranges of a partition's next message. A second plan takes no more than the first, whose values may have been fetched.
 func (o *Outlet) plan(number int) {
 	p, to := o.book.partitions[number], o.peers[number]
-	if kind := to.nextKind(p); kind != kindChanges && kind != kindWhole {
+	if kind := o.nextKind(p); kind != kindChanges && kind != kindWhole {
 		if !to.wanted {
 			to.step = ledger.Ranges{}
 		}
@@ -230,6 +232,35 @@ func (in *Inlet) appendWant(dst []byte, number int) []byte {
 		return binary.AppendUvarint(append(dst, kindWant), uint64(number))
 	}
 	return binary.AppendUvarint(binary.AppendUvarint(append(dst, kindWantInSteps), uint64(number)), uint64(w))
+}
+
+// omits reports whether a dot of another site stays off the roll, because it is below the floor of a partition that is arriving whole.
+// A peer that lacks the dot will have to take the partition whole too, and is sent no changes meanwhile.
+func (o *Outlet) omits(number int, d ledger.Dot) bool {
+	if p := o.book.partitions[number]; p.awaited == nil || !p.floorAhead.Has(d) {
+		return false
+	}
+	o.omitted.Add(number)
+	return true
+}
+
+// searchOmitted puts those dots on the roll after all, if the transfer has ended before the floor has risen to them.
+func (o *Outlet) searchOmitted() {
+	if o.search != nil || o.wave > 0 {
+		return
+	}
+	var lacking PartitionSet
+	for number := range o.omitted.All {
+		if p := o.book.partitions[number]; p.awaited == nil {
+			if o.omitted.Remove(number); !o.peers[number].seen.Covers(p.floorAhead) {
+				lacking.Add(number)
+			}
+		}
+	}
+	if !lacking.IsEmpty() {
+		o.search = &search{partitions: lacking}
+		o.wake()
+	}
 }
 
 // learn is step 2 for the message whose keys have been joined. A whole partition removes keys without tombstones, so the floor

@@ -146,6 +146,7 @@ func TestSitesAgreeOnHalfOfAPass(t *testing.T) {
 	eachLoad(t, 200, func(w *world, old, late *site) {
 		third := w.addSite()
 		w.stepUntil(old, late, 100)
+		w.cut(old, late)
 		for i := range 2 {
 			w.exchange(late, third)
 			if a, b := late.ask("DBSIZE"), third.ask("DBSIZE"); a != b || late.leads() == 0 {
@@ -155,6 +156,27 @@ func TestSitesAgreeOnHalfOfAPass(t *testing.T) {
 			third.ask("SET", hotKey(1000+i), "1")
 		}
 	})
+}
+
+func TestJoiningSitesPassNothingOnToEachOther(t *testing.T) {
+	w := hotWorld(t, 1)
+	old := w.sites[0]
+	old.fillHot(1000)
+	w.settle(old)
+	late, third := w.addSite(), w.addSite()
+	for keys := 100; keys < 1000; keys += 100 {
+		w.stepUntil(old, late, keys)
+		late.ask("INCR", "{hot}count")
+		w.exchange(late, third)
+	}
+	if got, _ := strconv.Atoi(third.ask("DBSIZE")); got > 200 || late.rollBytes() > 4<<10 {
+		w.fail("%d keys were relayed, and %d bytes of names wait", got, late.rollBytes())
+	}
+	w.cut(old, late)
+	if w.exchange(late, third); third.ask("DBSIZE") != late.ask("DBSIZE") {
+		w.fail("without the sender, the sites have %s and %s keys", late.ask("DBSIZE"), third.ask("DBSIZE"))
+	}
+	w.endHot()
 }
 
 func TestEmptiedSenderGetsHalfOfItsPassBack(t *testing.T) {
@@ -326,6 +348,57 @@ func TestRemovalOfManyCountersTravelsInPieces(t *testing.T) {
 		}
 	}
 	w.endHot()
+}
+
+func TestRemovalOfManyCountersIsOneEffect(t *testing.T) {
+	w := hotWorld(t, 2)
+	one, two := w.sites[0], w.sites[1]
+	for i := range 3000 {
+		w.sites[i%2].ask("ZINCRBY", "{hot}", "10", strconv.Itoa(i))
+		one.ask("ZADD", "{hot}", "1", "plain"+strconv.Itoa(i))
+	}
+	w.exchange(one, two)
+	records := len(one.records)
+	one.ask("DEL", "{hot}")
+	if effects := len(one.records[records]); effects > 10 {
+		w.fail("DEL has %d effects", effects)
+	}
+	notes := one.describe("{hot}")
+	if one.restart(0); one.describe("{hot}") != notes {
+		w.fail("a restart has changed the notes")
+	}
+	two.ask("ZINCRBY", "{hot}", "2", "2999")
+	if w.exchange(one, two); one.ask("ZRANGE", "{hot}", "0", "-1", "WITHSCORES") != "[[2999 2]]" {
+		w.fail("%s is left", one.ask("ZRANGE", "{hot}", "0", "9", "WITHSCORES"))
+	}
+	w.endHot()
+}
+
+// Only the last member by its name is later than the other site's value.
+func TestConflictOfTypesIsDecidedForAllPieces(t *testing.T) {
+	for _, command := range []string{"SET {hot} text", "RPUSH {hot} a b"} {
+		for _, isPacked := range []bool{false, true} {
+			w := hotWorld(t, 1)
+			one := w.sites[0]
+			for i := range 3000 {
+				one.ask("SADD", "{hot}", fmt.Sprint("m", i))
+			}
+			two := w.addSite()
+			w.pass(ms)
+			two.ask(strings.Fields(command)...)
+			w.pass(ms)
+			if one.ask("SADD", "{hot}", "z"); isPacked {
+				w.leaveBehind(two, func() {})
+			}
+			for range 100 {
+				w.step(one, two)
+			}
+			if w.exchange(one, two); one.ask("SCARD", "{hot}") != "3001" {
+				w.fail("%s members are left beside %s", one.ask("SCARD", "{hot}"), command)
+			}
+			w.endHot()
+		}
+	}
 }
 
 func TestPiecesReplaceAValueThatHasNone(t *testing.T) {

@@ -202,7 +202,7 @@ func (o *Outlet) loadToSend(p *partition) (ok bool) {
 // mayLeaveOut is the condition of step 4. A key that a whole partition lacks is removed, unless the receiver is new.
 func (o *Outlet) mayLeaveOut(k *key) bool {
 	p, to := k.partition, o.peers[k.partition.number]
-	if to.nextKind(p) == kindWhole && slices.ContainsFunc(to.seen, func(s ledger.Span) bool { return p.seen.Last(s.Last.Site()) > 0 }) {
+	if o.nextKind(p) == kindWhole && slices.ContainsFunc(to.seen, func(s ledger.Span) bool { return p.seen.Last(s.Last.Site()) > 0 }) {
 		return false
 	}
 	return !slices.ContainsFunc(k.levels.peers, func(site int) bool { return uint8(site) != o.site && k.mayBeAt(uint8(site)) })

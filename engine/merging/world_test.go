@@ -39,7 +39,8 @@ import (
 )
 
 var families = withoutSyntax(append(datatype.Families(), texts.Family, bitmap.Family, lists.Family, hashes.Family, sets.Family, zsets.Family, hyperloglog.Family,
-	geo.Family, sorting.Family, keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions))
+	geo.Family, sorting.Family, keys.Family, scripting.Family, streams.Family, connection.Family, engine.Transactions,
+	engine.Family{Name: "crdt", Commands: []engine.Command{ClearCommand}}))
 
 // withoutSyntax saves the time in which each engine would parse that.
 func withoutSyntax(all []engine.Family) []engine.Family {

@@ -50,7 +50,7 @@ var Family = engine.Family{Name: "crdt", Commands: []engine.Command{{
 	Flags: engine.Admin | engine.Read | engine.NoScript, Categories: "-crdt",
 	Summary: "Returns the CRDT metadata of a key as readable lines.",
 	Since:   since, Complexity: "O(N) with the members", Syntax: "key",
-}}}
+}, merging.ClearCommand}}
 
 const (
 	errNoSite    resp.Error = "ERR this server is no site: set site_id"

@@ -155,7 +155,7 @@ func exportedVolume(w *world, s *server) func() {
 // standaloneVolume is an operator who makes a site's old backup standalone, starts the site on that, and then on an empty volume.
 func standaloneVolume(w *world, s *server) func() {
 	end := oldVolume(w, s)
-	s.startBySlip(append(s.flagsWithoutSite(), "--site-id", "0"))
+	s.startBySlip(append(s.flagsWithoutSite(), "--site-id", "0", "--port", "7999")) // where no application writes
 	s.startBySlip(s.flags())
 	w.must(os.RemoveAll(s.dataDir()))
 	return end

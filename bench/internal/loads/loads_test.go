@@ -10,7 +10,7 @@ import (
 
 // withoutLoad says why a command that reads or writes data is not measured.
 var withoutLoad = map[string]string{
-	"it needs a cluster, a site or a second server": "CLUSTERSCAN, CLUSTER FLUSHSLOT, TRIMSLOTS, RESTORE-ASKING, MIGRATE, CRDT.SET, CRDT.TYPE, CRDT.DIGEST, CRDT.DEBUG, LSPLICE, BF.ADDHASHES, BF.WRITE, CMS.WRITE",
+	"it needs a cluster, a site or a second server": "CLUSTERSCAN, CLUSTER FLUSHSLOT, TRIMSLOTS, RESTORE-ASKING, MIGRATE, CRDT.CLEAR, CRDT.SET, CRDT.TYPE, CRDT.DIGEST, CRDT.DEBUG, LSPLICE, BF.ADDHASHES, BF.WRITE, CMS.WRITE",
 	"it starts a job, which paces itself":           "BULKDEL MATCH, BULKDEL DRYRUN",
 	"it deploys code":                               "FUNCTION LOAD, FUNCTION DELETE, FUNCTION FLUSH, FUNCTION RESTORE",
 	"it changes the definition of an index": "FT.CREATE, FT.ALTER, FT.DROPINDEX, FT.DROP, FT.ALIASADD, FT.ALIASUPDATE, FT.ALIASDEL, " +
