@@ -32,6 +32,8 @@ type peers struct {
 	mu      sync.Mutex // guards what follows, and the same in each peer
 	setting string     // site_peers, as all has it
 	all     [256]peer
+	// known are the sites that site_peers or a beat has ever named, in order. Each shard looks at them at each tick.
+	known []int
 	// lastRefusal is when somebody was last logged who was not let in.
 	lastRefusal time.Time
 }
@@ -91,10 +93,17 @@ func (ps *peers) lock() (unlock func()) {
 			if p := &ps.all[site]; !slices.Equal(p.addresses, addresses[site]) {
 				p.addresses, p.alive, p.identity.accusation = addresses[site], time.Now(), nil
 				p.end(errElsewhere)
+				ps.know(site)
 			}
 		}
 	}
 	return ps.mu.Unlock
+}
+
+func (ps *peers) know(site int) {
+	if at, found := slices.BinarySearch(ps.known, site); !found {
+		ps.known = slices.Insert(ps.known, at, site)
+	}
 }
 
 func (p *peer) end(why error) {
@@ -141,7 +150,7 @@ func (s *Site) Pause(site int, paused bool) error {
 func (ps *peers) beat(level int) (beat []byte) {
 	defer ps.lock()()
 	beat = append(beat, 0, byte(level))
-	for site := range ps.all {
+	for _, site := range ps.known {
 		if p := &ps.all[site]; p.addresses != nil {
 			if beat = append(beat, byte(site), 0); recent(p.heard) {
 				beat[len(beat)-1] = 1
@@ -168,7 +177,7 @@ func levelOf(beat []byte) int {
 // configured returns the sites that site_peers names.
 func (ps *peers) configured() (sites []int) {
 	defer ps.lock()()
-	for site := range ps.all {
+	for _, site := range ps.known {
 		if ps.all[site].addresses != nil {
 			sites = append(sites, site)
 		}
@@ -176,7 +185,6 @@ func (ps *peers) configured() (sites []int) {
 	return sites
 }
 
-// recent reads no clock for a site that does not exist: each shard asks for all 255 at each tick.
 func recent(t time.Time) bool { return !t.IsZero() && time.Since(t) < sitelink.Silence }
 
 // hear takes a beat.
@@ -200,6 +208,7 @@ func (ps *peers) hear(from int, beat []byte) {
 			sender.noteFull(now)
 		}
 		p.named = now
+		ps.know(int(beat[0]))
 	}
 }
 
@@ -225,7 +234,7 @@ func (ps *peers) current() (all []merging.Peer) {
 	patience := ps.params.Duration("peer_max_lag")
 	defer ps.lock()()
 	heard, lowest := 1, true
-	for site := range ps.all {
+	for _, site := range ps.known {
 		if ps.counts(site) {
 			if recent(ps.all[site].heard) {
 				heard++

@@ -98,6 +98,9 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	if !x.piece.hasHead() {
 		text.was = k.fillText()
 		text.is, x.cleared, x.rescues = text.was, !x.Theirs.HasAll(k.head.Clears), k.rescuesKey(&x)
+		for _, d := range k.head.Clears { // which may have been relayed without this piece
+			k.announce(nil, d, nil, false)
+		}
 	} else if x.whole || was <= object.String || !in.head.Within(x.Mine) {
 		text.was = k.fillText()
 		x.cleared = !x.Theirs.HasAll(k.head.Clears)
@@ -199,7 +202,7 @@ func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, 
 		k.withdrawAdoptedNumber(member, mine, theirs, x)
 	}
 	for d := range theirs.Dots {
-		if !x.Mine.Has(d) {
+		if !x.Mine.Has(d) && (member == nil || !x.isDivided() || !slices.Contains(k.loadHead().Clears, d)) { // all members follow a clear
 			k.announce(member, d, nil, false)
 		}
 	}

@@ -118,13 +118,14 @@ func (s *search) addWhole(r *roll, partition, database int, key []byte) {
 
 // step says whether there is more to do. lacks says for which dots a note is to be on the roll.
 func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) bool) (more bool) {
+	s.ledger.readsClears = !s.partitions.IsEmpty()
 	more = s.ledger.step(b, func(p *partition, n *noted) {
 		switch {
 		case s.whole.Has(p.number):
 			s.addWhole(r, p.number, n.database, n.key)
 		case s.partitions.Has(p.number):
 			for d := range n.dots {
-				if n.dot = d; lacks(p.number, d) {
+				if n.dot = d; lacks(p.number, d) && (n.member == nil || !slices.Contains(n.head.Clears, d)) { // all members follow a clear
 					r.add(p.number, n.named)
 				}
 			}
@@ -270,10 +271,10 @@ func (o *Outlet) tick() {
 	o.searchOmitted()
 	for number := range o.partitions.All {
 		p, to := o.book.partitions[number], o.peers[number]
-		if !o.isDue.Has(number) && !to.wanted {
+		if o.changed.bytes > 0 && !o.isDue.Has(number) && !to.wanted {
 			o.changed.prune(number, to.seen)
 		}
-		if o.changed.bytesOf(number) == 0 {
+		if o.changed.bytes == 0 || o.changed.bytesOf(number) == 0 {
 			to.merges = p.merges
 		}
 		if to.owedTicks++; to.seen.Covers(to.owed) {

@@ -350,6 +350,31 @@ func TestRemovalOfManyCountersTravelsInPieces(t *testing.T) {
 	w.endHot()
 }
 
+func TestRemovalOfManyCountersIsRelayedByOneName(t *testing.T) {
+	w := hotWorld(t, 3)
+	one, two, three := w.sites[0], w.sites[1], w.sites[2]
+	for i := range 3000 {
+		one.ask("ZINCRBY", "{hot}", "1", strconv.Itoa(i))
+	}
+	w.settle(w.sites...)
+	one.ask("DEL", "{hot}")
+	for steps := 1; two.ask("DBSIZE") != "0"; steps++ {
+		if w.step(one, two); steps%7 == 0 {
+			w.exchange(two, three)
+		} else if steps%10 == 0 {
+			w.cut(two, three)
+			w.step(two, three)
+		}
+		if two.rollBytes() > 4<<10 {
+			w.fail("%d bytes of names wait", two.rollBytes())
+		}
+	}
+	if w.exchange(two, three); three.ask("DBSIZE") != "0" {
+		w.fail("%s members are left", three.ask("ZCARD", "{hot}"))
+	}
+	w.endHot()
+}
+
 func TestRemovalOfManyCountersIsOneEffect(t *testing.T) {
 	w := hotWorld(t, 2)
 	one, two := w.sites[0], w.sites[1]

@@ -72,6 +72,8 @@ type ledgerWalk struct {
 	memberCursor uint64
 	noted        noted
 	err          error
+	// readsClears gives each member the clears of its key, in noted.head.
+	readsClears bool
 }
 
 // noted is a head or a member in the ledger, borrowed.
@@ -157,6 +159,9 @@ func (w *ledgerWalk) stepMembers(b *Book, visit func(*partition, *noted)) (met i
 	k := b.open(n.database, n.key, b.partitions[slot.PartitionOf(n.key)])
 	var forgotten [][]byte
 	kept := false
+	if n.head.Reset(); w.readsClears && k.partition != nil {
+		n.head.Clears = append(n.head.Clears, k.loadHead().Clears...)
+	}
 	if h, ok := k.members(); ok {
 		w.memberCursor = h.Scan(w.memberCursor, stepKeys, func(name, stored object.Element) {
 			n.member = k.keepElement(name)
