@@ -76,7 +76,10 @@ func (d DB) Peek(key []byte) keyspace.Entry {
 }
 
 // Held finds what memory has under a key, though it may have expired.
-func (d DB) Held(key []byte) keyspace.Entry {
+func (d DB) Held(key []byte) keyspace.Entry { return d.HeldPortion(key, nil) }
+
+// HeldPortion is Held for one who can do with a paged value. It selects no leaves.
+func (d DB) HeldPortion(key []byte, p *Portion) keyspace.Entry {
 	hash := d.call.hashOf(key)
 	s := d.call.shardOf(key, hash)
 	db := s.database(d.Number)
@@ -85,7 +88,7 @@ func (d DB) Held(key []byte) keyspace.Entry {
 	}
 	e := db.Find(hash, key)
 	if e.Exists() && s.disk != nil && !d.shallow {
-		return s.ready(d.Number, hash, e, nil)
+		return s.ready(d.Number, hash, e, p)
 	}
 	return e
 }

@@ -308,9 +308,6 @@ func (backendListener) beforeChange(s *Shard, n *notice) {
 	if s.cut != nil && pagingOf(e) != nil { // while the value has its parts, which it may be about to lose
 		s.takeForCut(e)
 	}
-	if s.ledger.scribe != nil { // which reads what a key loses, and this cluster has paged it before it became a site
-		s.completeIfPaged(n.database, n.hash, e)
-	}
 	t, stored := tagOf(e), diskOf(n.db)
 	p, creates := stored.partsOf(t), n.op.creates(n.entry.Exists())
 	if n.op != opDeadline && (p == nil || n.op == opDelete || n.op == opExpire || creates) {

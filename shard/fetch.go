@@ -28,6 +28,9 @@ type Need struct {
 	args    [][]byte
 }
 
+// Portion is nil if the whole value is needed.
+func (n *Need) Portion() *Portion { return n.portion }
+
 // Needs are some, by the numbers of their shards.
 type Needs [][]Need
 
@@ -45,6 +48,15 @@ func (n *Needs) AddPortion(set *Set, database int, key []byte, p *Portion, args 
 	hash := Hash(key)
 	at := &(*n)[set.Router.IndexOf(key, hash)]
 	*at = append(*at, Need{database, key, hash, p, args})
+}
+
+// Widen makes each a need of the whole value.
+func (n Needs) Widen() {
+	for _, ofShard := range n {
+		for i := range ofShard {
+			ofShard[i].portion, ofShard[i].args = nil, nil
+		}
+	}
 }
 
 // Reset forgets all, and keeps the memory unless there were very many.

@@ -129,7 +129,7 @@ func (c *Call) Again(key, member []byte) {
 // ObserveAgain is Again for members of any kind. It returns the observer to tell of them, which is nil unless a site records the command.
 func (c *Call) ObserveAgain(key []byte) object.MemberObserver {
 	if scribe := c.ScribeOf(key); scribe != nil {
-		return scribe.Before(Edits, c.DB.Number, key, c.hashOf(key), c.DB.Held(key))
+		return scribe.Before(Edits, c.DB.Number, key, c.hashOf(key), c.DB.HeldPortion(key, OfQueues))
 	}
 	return nil
 }

@@ -6,9 +6,6 @@ package shard
 // KeepsLedger reports whether the set loads and stores CRDT metadata: at a site, and in a cluster, which may become one.
 func (set *Set) KeepsLedger() bool { return set.Router.ByPartition() || set.Router.Clustered() }
 
-// mergesValues reports whether the set is a site's, or that of a cluster node that leads a site's shards.
-func (set *Set) mergesValues() bool { return set.Router.ByPartition() || set.Scribed() }
-
 // SpansShards reports whether one command may reach the keys of several shards. It may not where each shard is a Raft
 // group, whose leader can be another node.
 func (set *Set) SpansShards() bool { return !set.Router.Partitioned() }

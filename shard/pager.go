@@ -2,7 +2,9 @@ package shard
 
 import (
 	"hyperkv/internal/accounts"
+	"hyperkv/internal/invariant"
 	"hyperkv/resp"
+	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
 )
 
@@ -174,4 +176,28 @@ func CatchReadFailure(f func() error) (err error) {
 		}
 	}()
 	return f()
+}
+
+// RaiseReadFailure ends the function of CatchReadFailure, if the last command has answered IOERR.
+func (c *Call) RaiseReadFailure() {
+	if c.readErr != "" && c.failedRead.err != nil {
+		panic(c.failedRead)
+	}
+}
+
+// UndoReadFailure is CatchReadFailure for a function that runs commands, or changes the ledger, inside a unit. After an error, nothing
+// of that stays.
+func (c *Call) UndoReadFailure(f func()) error {
+	c.settleLedgers()
+	c.BeginUndo(keyspace.UndoBytesMax)
+	err := CatchReadFailure(func() error { f(); return nil })
+	c.settleLedgers()
+	if canUndo, _ := c.CanUndo(); err == nil {
+		c.EndUndo()
+	} else {
+		invariant.Assert(canUndo, "a read has failed after more changes than can be undone")
+		c.Undo()
+	}
+	c.endPagedReads()
+	return err
 }

@@ -25,7 +25,7 @@ import (
 // all leaves in first.
 //
 // Only a queue on a single server may outgrow memory. Every other value can be made whole at any time, as cluster nodes need
-// to move slots. Sites page nothing: they merge whole values.
+// to move slots, and sites to merge all members.
 
 // A SegmentReader is a Backend, or a View of it, that can read one segment of a value. Safe for concurrent use.
 type SegmentReader interface {
@@ -65,7 +65,7 @@ func (set *Set) Pages() bool {
 }
 
 func (set *Set) mayPage(e keyspace.Entry) bool {
-	return object.Pageable(e.Type()) && !mustStay(e) && set.disk.Load().segments != nil && !set.mergesValues()
+	return object.Pageable(e.Type()) && !mustStay(e) && set.disk.Load().segments != nil
 }
 
 // mayOutgrow reports whether a value may be larger than memory, and so is never made whole unless a command insists.

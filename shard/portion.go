@@ -14,6 +14,8 @@ import (
 type Portion struct {
 	// Of is the type that the command works on. Every Portion is enough for a queue, of which no leaf has to be selected.
 	Of object.Type
+	// OfAny stands for each type instead.
+	OfAny bool
 	// Select names the leaves for a command's arguments, which may be wrong in any way but their number.
 	Select func(s *object.Selector, args [][]byte)
 	// Ranged says that few arguments may select many leaves.
@@ -71,7 +73,7 @@ func (set *Set) accepts(p *Portion, e keyspace.Entry) bool {
 	if set.mayOutgrow(e) {
 		return true
 	}
-	return p != nil && (p.Of == e.Type() || object.IsQueue(e.Type())) && set.mayPage(e)
+	return p != nil && (p.Of == e.Type() || p.OfAny || object.IsQueue(e.Type())) && set.mayPage(e)
 }
 
 // suffices is accepts for a prefetch. That also completes a small list, unless the command keeps to its ends.
@@ -95,12 +97,6 @@ func (s *Shard) ready(database int, hash uint64, e keyspace.Entry, p *Portion) k
 		s.completeNow(database, hash, e, g)
 	}
 	return e
-}
-
-func (s *Shard) completeIfPaged(database int, hash uint64, e keyspace.Entry) {
-	if g := pagingOf(e); g != nil {
-		s.completeNow(database, hash, e, g)
-	}
 }
 
 // completeNow pages in all leaves of a value while the shard waits. One read of the whole value is far quicker than a read

@@ -44,6 +44,9 @@ type audit struct {
 	// cold are the keys that it has met on disk, of which ReadAudited has read the first so many.
 	cold []coldKey
 	read int
+	// paged are the keys that a Digester has to load whole first, which loadsPaged says.
+	paged      []named
+	loadsPaged bool
 }
 
 // A runningSum is what an audit has found of one partition so far.
@@ -103,6 +106,8 @@ func (p *partition) auditedSum() *runningSum {
 func (a *audit) sumKey(k *key, sum *runningSum) {
 	if e := k.shallowEntry(); e.Exists() && e.IsStub() && !k.mayDiffer(e) {
 		a.postpone(k, e)
+	} else if k.needsLeaves(e) {
+		a.notePaged(k, sum)
 	} else {
 		sum.add(typeOf(e), k.sumOf(e, nil))
 	}

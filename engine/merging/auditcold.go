@@ -3,6 +3,7 @@ package merging
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"sync"
 
 	"hyperkv/shard"
@@ -32,6 +33,22 @@ func (a *audit) postpone(k *key, stub keyspace.Entry) {
 	c := coldKey{database: k.database, partition: k.partition, stub: shard.StubOf(stub)}
 	c.stub.Name = bytes.Clone(k.name)
 	a.cold = append(a.cold, c)
+}
+
+var errPaged = errors.New("the value is paged")
+
+// needsLeaves reports whether the sum of a value in memory needs leaves that are only on disk.
+func (k *key) needsLeaves(e keyspace.Entry) bool {
+	return isPaged(e) && e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now) <= auditMembersMax
+}
+
+// notePaged is sumKey for such a value. The audit leaves its partition without a digest.
+func (a *audit) notePaged(k *key, sum *runningSum) {
+	if a.loadsPaged {
+		a.paged = append(a.paged, named{database: k.database, key: bytes.Clone(k.name)})
+	} else {
+		sum.err = errPaged
+	}
 }
 
 // ReadAudited reads some of the values that Audit has added to its needs, for the next call of Audit. It needs no turn,
@@ -91,6 +108,9 @@ func (a *audit) sumCold(b *Book, sumOf func(*partition) *runningSum) {
 		var sum uint64
 		e := k.shallowEntry()
 		switch {
+		case k.needsLeaves(e):
+			a.notePaged(k, all)
+			continue
 		case !e.Exists() || !e.IsStub():
 			sum, c.err = k.sumOf(e, nil), nil
 		case c.err == nil && c.preview.Type == e.Type(): // or else the key has been replaced meanwhile

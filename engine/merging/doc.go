@@ -31,14 +31,14 @@
 // Each link has a dirty set, the roll, of the keys and members that have changed. A message has everything that its
 // receiver lacks of one partition. So there is no backlog to run out of, no message waits for another, a hot key is
 // sent once per batch, and any site can pass on what it has of a third site. The price is a tombstone for each removal
-// until the removal is causally stable. A collection that is removed as a whole leaves one tombstone.
+// until the removal is causally stable. A collection that is removed as a whole leaves one tombstone (clear.go).
 // In a cache, a key that was never sent leaves none (unsent.go), and a backlog evicts little (catchup.go).
 //
 // Nothing of a link is stored: a new link searches the ledger for what the other site has not seen. A site that lacks
 // collected tombstones, as a new site does, is sent whole partitions (takewhole.go, rejoin.go). A large load travels in ranges of keys
 // and members (steps.go, pieces.go). settled.go has the rule for
 // values whose dots an earlier release has dropped. With a storage backend, each end prefetches
-// the values that a frame needs (fetch.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
+// the values that a frame needs (fetch.go, paged.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
 // are searched in waves (waves.go). A value that the backend cannot read is fetched from a peer (unreadable.go).
 // A site whose disk or memory is full takes only changes that add nothing (full.go).
 //

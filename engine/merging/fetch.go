@@ -25,12 +25,14 @@ func (o *Outlet) lookAhead(due []int) (waits bool) {
 	if !b.mayReadDisk() {
 		return false
 	}
-	o.eachRead(due[0], func(n named) { waits = waits || b.isOnDisk(n) })
+	o.eachRead(due[0], func(n named) { waits = waits || b.open(n.database, n.key, nil).isOnDisk() })
 	for valueBytes := 0; waits && o.fetched < len(due) && valueBytes < o.frameBytes(); o.fetched++ {
 		o.plan(due[o.fetched])
 		o.eachRead(due[o.fetched], func(n named) {
-			if e := b.shallowEntry(n); e.Exists() {
-				o.needs.Add(b.shard.Set(), n.database, bytes.Clone(n.key))
+			k := b.open(n.database, n.key, b.partitions[due[o.fetched]])
+			if e := k.shallowEntry(); e.Exists() {
+				portion, members := o.portionOf(k, n)
+				o.needs.AddPortion(b.shard.Set(), n.database, bytes.Clone(n.key), portion, members)
 				valueBytes += e.ValueBytes()
 			}
 		})
@@ -46,7 +48,7 @@ func (o *Outlet) eachRead(number int, visit func(named)) {
 		return
 	}
 	for n := range o.changed.each(number, to.step) {
-		if kind == kindWhole || !to.seen.Has(n.dot) && (len(n.sent) == 0 || to.merges != p.merges) {
+		if kind == kindWhole || !to.seen.Has(n.dot) && (len(n.sent) == 0 || to.merges != p.merges || isPaged(o.book.shallowEntry(n))) {
 			visit(n)
 		}
 	}
@@ -75,7 +77,10 @@ func (b *Book) shallowEntry(n named) keyspace.Entry {
 
 func (k *key) shallowEntry() keyspace.Entry { return k.reader.DBAt(k.database).Shallow().Held(k.name) }
 
-func (b *Book) isOnDisk(n named) bool {
-	e := b.shallowEntry(n)
+func (k *key) isOnDisk() bool {
+	if !k.mayReadDisk() {
+		return false
+	}
+	e := k.shallowEntry()
 	return e.Exists() && shard.OnDisk(e)
 }

@@ -44,7 +44,9 @@ type Inlet struct {
 	behind     PartitionSet
 	asking     pacing
 	unreadable unreadableKeys
-	refused    refusal
+	// paged are the partitions in which the frame has keys that are paged: see paged.go.
+	paged   PartitionSet
+	refused refusal
 
 	message message
 	key     keyMessage
@@ -163,6 +165,7 @@ func (in *Inlet) Check(frame []byte) error {
 	in.checked.noMemory = in.book.engine.PeerMemoryRefusal(len(frame))
 	in.checked.needs.Reset()
 	in.checked.whole = in.checked.whole[:0]
+	names := 0
 	for r.Word(); r.More(); {
 		m.read(&r)
 		r.Require(in.partitions.Has(m.partition))
@@ -183,9 +186,14 @@ func (in *Inlet) Check(frame []byte) error {
 			}
 			in.checked.keys = append(in.checked.keys, checkedKey{key.database, m.partition, key.hash})
 			if in.book.mayReadDisk() {
-				in.checked.needs.Add(set, key.database, key.key)
+				portion, members := key.portion(m)
+				in.checked.needs.AddPortion(set, key.database, key.key, portion, members)
+				names += 1 + len(key.members)
 			}
 		}
+	}
+	if names > pagedNamesMax {
+		in.checked.needs.Widen()
 	}
 	return r.Err()
 }
@@ -281,8 +289,18 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 		in.fallBehind(r, p)
 		return nil
 	}
+	if in.paged.Has(p.number) {
+		in.joinPaged(r, p, token)
+	} else if in.joinChanges(r, p, token) {
+		in.finish(p)
+	}
+	return nil
+}
+
+// joinChanges joins the keys of a message, and reports false if it has refused them.
+func (in *Inlet) joinChanges(r *ledger.Reader, p *partition, token uint64) bool {
 	if in.refuses(r, p, takenNames{}) {
-		return nil
+		return false
 	}
 	in.recoverRemovals(p)
 	in.hear(p, token)
@@ -294,10 +312,11 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 		} else {
 			k.mergeChange(&in.key, &x)
 		}
-		in.book.runner.CompactUnit()
+		if !k.shard.MayUndo() {
+			k.runner.CompactUnit()
+		}
 	}
-	in.finish(p)
-	return nil
+	return true
 }
 
 // next reads the next key of a message, if it has another, and has the memory of those behind it brought near.

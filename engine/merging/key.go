@@ -119,12 +119,15 @@ func (k *key) nameOf(kind byte, member object.Element) []byte {
 	return member.Append(append(k.room(1+member.Len()), kind))
 }
 
-// entry is the data, also if its time has come.
-func (k *key) entry() keyspace.Entry {
+// entry is the data, also if its time has come. It may be paged: see paged.go.
+func (k *key) entry() keyspace.Entry { return k.entryWith(membersRead) }
+
+// entryWith is entry for a Portion, which is nil for all leaves.
+func (k *key) entryWith(p *shard.Portion) keyspace.Entry {
 	if k.benched != nil {
 		return k.benched.Entry()
 	}
-	return k.reader.DBAt(k.database).Held(k.name)
+	return k.reader.DBAt(k.database).HeldPortion(k.name, p)
 }
 
 func typeOf(e keyspace.Entry) object.Type {
@@ -147,16 +150,16 @@ func (k *key) collection(database int, t object.Type) *shard.Collection {
 		return k.benched
 	}
 	db := k.reader.DBAt(database)
-	if e := db.Held(k.name); typeOf(e) == t {
+	if e := db.HeldPortion(k.name, membersRead); typeOf(e) == t {
 		return db.OpenEntry(k.name, e)
 	}
 	return nil
 }
 
-// measure returns about how many members the key's collection and its notes have, at least 1, and the bytes of both. The value is in memory.
+// measure returns about how many members the key's collection and its notes have, at least 1, and the bytes of both. The value is no stub.
 func (k *key) measure(e keyspace.Entry) (members, bytes int) {
 	if members = 1; typeOf(e) > object.String {
-		members, bytes = max(e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now), 1), e.ValueBytes()
+		members, bytes = max(e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now), 1), shard.WholeBytes(e)
 	}
 	if notes, ok := k.members(); ok {
 		return max(members, notes.Len()), max(bytes, k.ledgerEntry(membersTable).ValueBytes())

@@ -274,11 +274,11 @@ func (o *Outlet) endOfPiece(number int, r ledger.Ranges) (end ledger.Bound, isDi
 func (o *Outlet) dividingMember(number int, r ledger.Ranges, of *keyOnRoll) []byte {
 	to, k := o.peers[number], o.book.open(of.database, of.key, o.book.partitions[number])
 	e, within := k.shallowEntry(), pieceOf(&r, of.database, of.key)
-	if typeOf(e) > object.String && (!hasDivisibleMembers(e.Type()) || shard.OnDisk(e)) { // a plan follows the fetch
+	all := k.sendsAll(to.skipped())
+	if typeOf(e) > object.String && (!hasDivisibleMembers(e.Type()) || e.IsStub() || all && shard.OnDisk(e)) { // a plan follows the fetch
 		return nil
 	}
 	count, each := k.mergeCost(e)
-	all := k.sendsAll(to.skipped())
 	if !all {
 		count = of.count
 	}

@@ -247,7 +247,7 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	// The elements of a list may not be in their places yet, and what is sent of a group, a document or a deadline depends on the peer.
 	if kind.Tag == datatype.TagGroup {
 		k.forgetAcks(m.name)
-	} else if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) && !kind.Large && !ledger.Any(p.Writes, ledger.Retimed) {
+	} else if len(k.outlets) > 0 && !kind.Type().Members.Positioned && !isRoot(m.name) && !kind.Large && !ledger.Any(p.Writes, ledger.Retimed) && !k.isOnDisk() {
 		if shown := k.shown(m.name); k.sendable(shown) {
 			p.Fill(shown, k.partition.horizon.Settled, kind.Rule)
 			k.buffer = p.Append(k.buffer[:0])

@@ -35,7 +35,9 @@ func (k *key) executeWith(args [][]byte, keyAt int, handler shard.Handler) {
 	if m := &k.engine.Monitors; k.merging && m.Watching() {
 		m.ShowReplicated(fmt.Sprint("site:", k.sender), engine.Change{Database: k.database, Args: args})
 	}
-	c.Execute(handler, clock.TakeStamp())
+	if c.Execute(handler, clock.TakeStamp()); k.shard.MayUndo() {
+		c.RaiseReadFailure()
+	}
 	if k.ran++; len(k.reply.Buf) > 0 && k.reply.Buf[0] == '-' {
 		k.counts.Failures++
 		k.log.Error("a change of another site was refused", "command", command.FullName(), "key", shortName(k.name), "reply", string(k.reply.Buf[1:]))

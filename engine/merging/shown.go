@@ -34,7 +34,7 @@ func (k *key) shown(name []byte) ledger.Value {
 
 // eachShown visits the members of the data, which are borrowed. visit must not read or change any key.
 func (k *key) eachShown(visit func(name []byte, v ledger.Value)) {
-	if t := typeOf(k.entry()); t != object.None && t != object.String {
+	if t := typeOf(k.entryWith(nil)); t != object.None && t != object.String {
 		k.merger.Each(datatype.Of(t), visit)
 	}
 }

@@ -150,7 +150,7 @@ func (o *Outlet) loadOf(number, bound int, first named, count int) int {
 		load += shard.WholeBytes(e)
 	case e.Exists() && shard.OnDisk(e) && whole:
 		return load + shard.WholeBytes(e)
-	case e.Exists() && shard.OnDisk(e): // it is loaded, but only its changes are sent
+	case e.Exists() && e.IsStub(): // it is loaded, but only its changes are sent
 		return load + min(shard.WholeBytes(e), bound/stepParts)
 	}
 	members, bytes := k.measure(e)

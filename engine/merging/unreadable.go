@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"hyperkv/internal/slot"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 )
@@ -45,11 +44,19 @@ func isCorrupt(err error) bool {
 }
 
 // load brings the key's value into memory, or returns why it cannot be read.
-func (k *key) load() error {
-	if e := k.shallowEntry(); !e.Exists() || !shard.OnDisk(e) {
+func (k *key) load() error { return k.loadPortion(nil, nil) }
+
+// loadPortion is load for a Portion, which may be nil. It also reads a member, if there is a name.
+func (k *key) loadPortion(p *shard.Portion, member []byte) error {
+	if !k.isOnDisk() {
 		return nil
 	}
-	return shard.CatchReadFailure(func() error { k.entry(); return nil })
+	return shard.CatchReadFailure(func() error {
+		if k.entryWith(p); p != nil && len(member) > 0 {
+			k.shown(member)
+		}
+		return nil
+	})
 }
 
 // isWithin reports whether a site that has seen a vector has seen all changes of the key.
@@ -103,14 +110,16 @@ func (u unreadableKeys) has(k *key) bool {
 // loadNeeds loads what the lease of a frame has left on disk, and notes the keys for which that fails.
 func (in *Inlet) loadNeeds() {
 	b := in.book
-	in.unreadable = nil
+	in.unreadable, in.paged = nil, PartitionSet{}
 	if in.checked.needs == nil {
 		return
 	}
 	for _, n := range in.checked.needs[b.shard.Index] {
-		if k := b.openHashed(n.Database, n.Key, n.Hash, nil); k.load() != nil {
-			k.partition = b.partitions[slot.PartitionOf(n.Key)]
+		k := b.openHashed(n.Database, n.Key, n.Hash, b.partitionOf(n.Key))
+		if k.loadPortion(n.Portion(), nil) != nil {
 			in.unreadable.add(k)
+		} else if k.isOnDisk() {
+			in.paged.Add(k.partition.number)
 		}
 	}
 }
@@ -184,7 +193,8 @@ func (o *Outlet) loadToSend(p *partition) (ok bool) {
 		if !ok || o.leftOut.has(k) {
 			return
 		}
-		if err := k.load(); err != nil {
+		portion, _ := o.portionOf(k, n)
+		if err := k.loadPortion(portion, n.member); err != nil {
 			k.seekCopy(err)
 			if ok = isCorrupt(err) && o.mayLeaveOut(k); ok {
 				o.leftOut.add(k)

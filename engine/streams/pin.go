@@ -91,4 +91,9 @@ func pinAutoClaim(c *shard.Call, s *object.StreamView, g *object.StreamGroup, fr
 // pinTrim takes a copy of the view, which PinTrim moves to the heap: the caller's view would go there for every XADD.
 //
 //go:noinline
-func pinTrim(s object.StreamView, t *trimming) { s.PinTrim(&t.StreamTrim) }
+func pinTrim(c *shard.Call, s object.StreamView, t *trimming) {
+	if c.ScribeOf(c.Key()) != nil {
+		s.PinTrimmed(&t.StreamTrim)
+	}
+	s.PinTrim(&t.StreamTrim)
+}

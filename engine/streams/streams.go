@@ -225,7 +225,7 @@ func xadd(c *shard.Call) error {
 	if !found {
 		s = create(c, c.Key())
 	} else if a.trims && s.Paged() {
-		pinTrim(s, &a.trim)
+		pinTrim(c, s, &a.trim)
 	}
 	if late {
 		s.Insert(id, pairs)
@@ -360,7 +360,7 @@ func xtrim(c *shard.Call) error {
 		return orZero(c, err)
 	}
 	if s.Paged() {
-		pinTrim(s, &a.trim)
+		pinTrim(c, s, &a.trim)
 	}
 	removed := trim(c, s, &a.trim)
 	c.CountChanges(removed)

@@ -12,6 +12,7 @@ type MemberObserver interface {
 	Member(m *MemberChange)
 	// Element tells of an element of a list. Elements that go or come together are told as if
 	// they did one after the other: at is where the element is then, from the first, or is to be.
+	// Those that go from a paged list are not read for it.
 	Element(at int, was Element, fate Fate)
 	// Entry tells of an entry of a stream. Of one that comes there is only the ID.
 	Entry(e *StreamEntry, fate Fate)
@@ -137,7 +138,11 @@ func (l *ListView) changeComes(at, n int, front bool) {
 
 // changeGoes says that n elements from a number on are about to go.
 func (l *ListView) changeGoes(from, n int) {
-	if o := l.home.Change(); o != nil {
+	if o := l.home.Change(); o != nil && l.tree.paged() {
+		for range n {
+			o.Element(from, Element{}, Goes)
+		}
+	} else if o != nil {
 		l.Each(from, from+n, func(e Element) bool {
 			o.Element(from, e, Goes)
 			return true

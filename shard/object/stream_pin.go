@@ -102,6 +102,17 @@ func (s *StreamView) PinTrim(t *StreamTrim) {
 	}
 }
 
+// PinTrimmed pins the blocks that may go as a whole, for a stream whose MemberObserver is going to hear of each entry.
+func (s *StreamView) PinTrimmed(t *StreamTrim) {
+	left := s.trimBlocks(t)
+	for c, spare := s.entries.First(), 2; c.Valid() && spare > 0; c.Next() {
+		if s.pin(&c, LeafNeeded); left <= 0 {
+			spare--
+		}
+		left -= c.Count()
+	}
+}
+
 // scanReferences is PinTrim for DeleteReferences, and the blocks before an ID. A pending ID whose entry was deleted earlier stays pending,
 // so the blocks with pending IDs are scanned for those.
 func (s *StreamView) scanReferences(t *StreamTrim, before StreamID) {

@@ -224,8 +224,8 @@ func TestLongQueueKeepsItsDeadlineOnAReplica(t *testing.T) {
 	})
 }
 
-// A site pages nothing. It loads a queue whole that a single server has left, and lets it grow no further.
-func TestSiteLoadsALongQueueWhole(t *testing.T) {
+// A site lets a queue that a single server has left grow no further.
+func TestSiteTakesOverALongQueue(t *testing.T) {
 	testkit.Slow(t)
 	eachQueue(t, func(t *testing.T, q queue) {
 		_, name := pretend()
@@ -237,8 +237,6 @@ func TestSiteLoadsALongQueueWhole(t *testing.T) {
 		s.expect("DEBUG DIGEST", digest)
 		s.await(q.push+" v", "beyond half of max_memory")
 		s.consume(q, 1, 201, longBytes)
-		s.checkpoint()
-		s.wantFact(pagedOut, 0)
 	})
 }
 
