@@ -88,7 +88,9 @@ func (d DB) HeldPortion(key []byte, p *Portion) keyspace.Entry {
 	}
 	e := db.Find(hash, key)
 	if e.Exists() && s.disk != nil && !d.shallow {
-		return s.ready(d.Number, hash, e, p)
+		if e = s.ready(d.Number, hash, e, p); p == nil && object.IsQueue(e.Type()) && d.Number < LedgerFirst {
+			s.keepWhole(e)
+		}
 	}
 	return e
 }

@@ -48,6 +48,8 @@ type paging struct {
 	small bool
 	// unreadable says that leaves could not be read when members were due.
 	unreadable bool
+	// wholeUntil is the keeper's review up to which no leaves are paged out: see keepWhole.
+	wholeUntil int
 }
 
 // pagedFlag is set in the size that the stub and the directory have of a value with absent leaves, unless it is small. That size may be an
@@ -265,13 +267,20 @@ func (s *Shard) shouldPageOut(g *paging, e keyspace.Entry) bool {
 	if diskOf(e.DB()).parts[g.number].takenBy > s.set.disk.Load().written.Load() || s.transferOf(e.DB(), g.key) != nil {
 		return false
 	}
-	if !s.set.pagesOut(e) || !s.set.mayOutgrow(e) && s.disk.pinned[e.Hash()] > 0 { // a lease may be reading it whole
+	if s.disk.reviews < g.wholeUntil || !s.set.pagesOut(e) || !s.set.mayOutgrow(e) && s.disk.pinned[e.Hash()] > 0 { // a lease may be reading it whole
 		return false
 	}
 	if g.marks.Absent() > 0 {
 		return isWorthPaging(wholeBytes(e), s.set.limit.Load().Bytes)
 	}
 	return s.set.shouldPage(int64(e.ValueBytes()), 0)
+}
+
+// keepWhole leaves a queue its leaves for a while. A site that sends or takes one in pieces needs all of it for each piece.
+func (s *Shard) keepWhole(e keyspace.Entry) {
+	if p := diskOf(e.DB()).partsOf(tagOf(e)); p != nil && p.paging != nil {
+		p.paging.wholeUntil = s.disk.reviews + 2*idleReviews
+	}
 }
 
 // pageInAll makes all leaves of a collection resident, or ends the command, which has changed nothing yet.

@@ -202,7 +202,7 @@ func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, 
 		k.withdrawAdoptedNumber(member, mine, theirs, x)
 	}
 	for d := range theirs.Dots {
-		if !x.Mine.Has(d) && (member == nil || !x.isDivided() || !slices.Contains(k.loadHead().Clears, d)) { // all members follow a clear
+		if !x.Mine.Has(d) && (member == nil || !k.headLoaded || !slices.Contains(k.head.Clears, d)) { // all members follow a clear
 			k.announce(member, d, nil, false)
 		}
 	}

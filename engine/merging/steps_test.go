@@ -351,9 +351,14 @@ func TestRemovalOfManyCountersTravelsInPieces(t *testing.T) {
 }
 
 func TestRemovalOfManyCountersIsRelayedByOneName(t *testing.T) {
-	w := hotWorld(t, 3)
+	for _, counters := range []int{350, 3000} { // whole, and in pieces
+		relayRemoval(hotWorld(t, 3), counters)
+	}
+}
+
+func relayRemoval(w *world, counters int) {
 	one, two, three := w.sites[0], w.sites[1], w.sites[2]
-	for i := range 3000 {
+	for i := range counters {
 		one.ask("ZINCRBY", "{hot}", "1", strconv.Itoa(i))
 	}
 	w.settle(w.sites...)
