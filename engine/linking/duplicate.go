@@ -190,6 +190,9 @@ func (ps *peers) noteAnswer(conn *sitelink.Conn) error {
 // whyDuplicate returns a peer's accusation, or nil if there is none or if some peer is linked. A node that leads nothing hears no
 // news, and leaves the question to the leaders.
 func (s *Site) whyDuplicate() (why error) {
+	if outdated := s.outdated.Load(); outdated != nil {
+		return *outdated
+	}
 	unlock := s.peers.lock()
 	for site := range s.peers.all {
 		if accusation := s.peers.all[site].identity.accusation; accusation != nil {
@@ -216,6 +219,14 @@ func (d *Desk) isLinked() bool {
 
 // reviewDuplicate has writes refused by whyDuplicate.
 func (s *Site) reviewDuplicate() { s.engine.RefuseWritesOfSite(s.whyDuplicate()) }
+
+// refuseAsOutdated treats this server as a duplicate of its earlier self, until it starts again.
+func (s *Site) refuseAsOutdated(why error) {
+	if s.outdated.CompareAndSwap(nil, &why) {
+		s.log.Error("this site takes no more writes", "err", why)
+		s.reviewDuplicate()
+	}
+}
 
 // warnOfDuplicate logs a refused duplicate, at most once a minute for a site.
 func (ps *peers) warnOfDuplicate(site int, from net.Addr) {

@@ -360,6 +360,8 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 	})
 	if errors.Is(err, merging.ErrOverflow) { // the other site only sees that the link ends
 		d.site.log.Warn("a link begins again", "site", l.conn.Site, "err", err)
+	} else if errors.Is(err, merging.ErrOutdatedConversion) {
+		d.site.refuseAsOutdated(fmt.Errorf("site %d is sent nothing: %w", l.conn.Site, err))
 	}
 }
 
@@ -391,10 +393,13 @@ func (l *link) pump(out *merging.Outlet, partitions merging.PartitionSet, woken 
 			more, err = l.giveFrame(out, frame, keptBytes, user.connBuffers())
 		}
 		frameBytes := len(*frame)
-		if user.leave(); cap(own) > keptBytes {
+		if cap(own) > keptBytes {
 			own = nil
 		}
-		user.follow(out.Transfers())
+		if !more || !out.IsInsideKey() {
+			user.leave()
+			user.follow(out.Transfers())
+		}
 		switch {
 		case err != nil:
 			return err

@@ -42,6 +42,9 @@ type Site struct {
 	mu    sync.Mutex // guards what follows
 	desks []*Desk
 	past  merging.Status // what desks have counted that are gone
+
+	// outdated is the cause that refuseAsOutdated was given.
+	outdated atomic.Pointer[error]
 }
 
 // Options are what a Site needs beside its engine.

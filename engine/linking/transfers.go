@@ -15,7 +15,7 @@ import (
 // A frame may be as long as accounts.AtomicMessage or one value, and has several copies on its way between the backend and the socket. So:
 //
 //  1. The links that transfer take turns at one lane for each direction, and use the lane's buffers. A site then has one such frame
-//     on its way out and one on its way in, however many shards and peers it has.
+//     on its way out and one on its way in, however many shards and peers it has. A sender keeps its lane for all pieces of one value.
 //  2. Those buffers, and the buffers of the log and the backend, grow faster than the process is measured. So while any link
 //     transfers, values are demoted to keep a reserve free.
 //
@@ -93,7 +93,7 @@ func (u *laneUser) follow(transferring bool) {
 
 // enter waits for the lane if the link transfers.
 func (u *laneUser) enter(ctx context.Context) error {
-	if !u.counts {
+	if !u.counts || u.buffers != nil {
 		return nil
 	}
 	select {

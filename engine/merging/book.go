@@ -67,6 +67,8 @@ type Book struct {
 	copied    [math.MaxUint8 + 1]*PartitionSet // by site: see noteCopy
 	// expectsCopy is that of ExpectCopy.
 	expectsCopy bool
+	// acceptsCopy is site_accept_copy.
+	acceptsCopy bool
 	sweeps      sweeps
 	audit       audit
 	counts      Counts
@@ -117,6 +119,7 @@ func (b *Book) trimScratch() {
 func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	b := &Book{engine: e, shard: s, log: o.Log, site: uint8(o.Site), token: o.Random, client: shard.Client{Primary: true, Exact: true, NoTouch: true}}
 	b.backlogBytes, b.lagsMillis = int(e.Params.Int("site_backlog")), map[uint8]int64{}
+	b.acceptsCopy = e.Params.Bool("site_accept_copy")
 	b.renewScratch()
 	var fresh PartitionSet
 	for number := range slot.Partitions {

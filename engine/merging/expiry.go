@@ -119,11 +119,13 @@ func (k *key) yieldEarlierLife(x *meeting) {
 	x.Mine = nil
 }
 
-// timesLaterLife reports whether this site had removed or replaced the whole key, at or after a deadline, before it
+// timesLaterLife reports whether a site had removed or replaced the whole key, at or after a deadline, before it
 // wrote a longer one. The longer deadline then belongs to the key's next life, and rescues nothing of the expired life:
 // that content was only still on its way.
 func (k *key) timesLaterLife(longer ledger.Dot, expiredAt int64) bool {
-	between := func(d ledger.Dot) bool { return d.Site() == k.site && d.Millis() >= expiredAt && !d.Later(longer) }
+	between := func(d ledger.Dot) bool {
+		return d.Site() == longer.Site() && d.Millis() >= expiredAt && !d.Later(longer)
+	}
 	return slices.ContainsFunc(k.head.Clears, between) || slices.ContainsFunc(k.head.Text.Writes, func(w ledger.Write) bool { return between(w.Dot) })
 }
 
@@ -134,19 +136,19 @@ func outlives(w ledger.Write, millis int64) bool {
 
 func endsAfter(w ledger.Write, millis int64) bool { return w.Deadline == 0 || w.Deadline > millis }
 
-// rescuesMember reports whether a joined place has just got an expiry that did not know of a longer life, which this site has given it.
+// rescuesMember reports whether a joined place has just got an expiry that did not know of a longer life, for which this site answers.
 func (k *key) rescuesMember(p *ledger.Place, x *meeting) bool {
-	return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return isExpiry(w) && !x.Mine.Has(w.Dot) }) &&
-		slices.ContainsFunc(p.Writes, func(w ledger.Write) bool {
-			return w.State == ledger.Retimed && w.Dot.Site() == k.site && endsAfter(w, k.runner.Clock)
+	return slices.ContainsFunc(p.Writes, func(expiry ledger.Write) bool {
+		return isExpiry(expiry) && !x.Mine.Has(expiry.Dot) && slices.ContainsFunc(p.Writes, func(w ledger.Write) bool {
+			return w.State == ledger.Retimed && k.answersFor(w, expiry) && endsAfter(w, k.runner.Clock)
 		})
+	})
 }
 
-// isRetimedUnseen reports whether a member has got a deadline that is still to come, and that a site has not seen.
-func (k *key) isRetimedUnseen(p *ledger.Place, seen ledger.Vector) bool {
-	return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool {
-		return w.State == ledger.Retimed && !seen.Has(w.Dot) && endsAfter(w, k.runner.Clock)
-	})
+// answersFor reports whether this site is to rescue a longer life from an expiry. That falls to the site which has given the life,
+// unless the expiry is that site's own: then it had lost the write.
+func (k *key) answersFor(longer, expiry ledger.Write) bool {
+	return longer.Dot.Site() == k.site || longer.Dot.Site() == expiry.Dot.Site()
 }
 
 // A firstMeeting tells which writes meet the writes of a deadline for the first time in this merge. Dates alone would

@@ -26,16 +26,28 @@ func (o *Outlet) lookAhead(due []int) (waits bool) {
 		return false
 	}
 	o.eachRead(due[0], func(n named) { waits = waits || b.open(n.database, n.key, nil).isOnDisk() })
+	lacksLeaves := false
 	for valueBytes := 0; waits && o.fetched < len(due) && valueBytes < o.frameBytes(); o.fetched++ {
 		o.plan(due[o.fetched])
+		last, ofKey := named{}, 0
 		o.eachRead(due[o.fetched], func(n named) {
+			if compareKeys(n, last) != 0 {
+				last, ofKey = n, 0
+			}
 			k := b.open(n.database, n.key, b.partitions[due[o.fetched]])
-			if e := k.shallowEntry(); e.Exists() {
+			if e := k.shallowEntry(); e.Exists() && e.IsStub() && ofKey == stepKeys {
+				lacksLeaves = true
+			} else if e.Exists() {
+				ofKey++
 				portion, members := o.portionOf(k, n)
 				o.needs.AddPortion(b.shard.Set(), n.database, bytes.Clone(n.key), portion, members)
 				valueBytes += e.ValueBytes()
 			}
 		})
+	}
+	// A stub does not tell into which pieces its members are going to be divided. So their leaves are fetched after one more plan.
+	if o.plansAgain = lacksLeaves && !o.plansAgain; o.plansAgain {
+		o.fetched = 0
 	}
 	return waits
 }

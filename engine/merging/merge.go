@@ -18,6 +18,8 @@ type meeting struct {
 	cleared bool
 	// rescues says that the other site has let the key expire, whose life this one has made longer, or whose time has not come here.
 	rescues bool
+	// revives says that this site has let it expire, and has collected the tombstone: see outlive.go.
+	revives bool
 	// level is the feature level of the other site, if the keys come whole.
 	level int
 	// piece is the members that the message speaks for. varies says that this site's members have seen different dots. See pieces.go.
@@ -48,7 +50,9 @@ const batchMembers = 1024
 // mergeWhole is merge for a key of a partition that is taken whole.
 func (k *key) mergeWhole(in *keyMessage, x meeting) {
 	k.expireBeforeMerge(&x)
-	k.removeInParts(in, x)
+	if x.rescues = k.outlivesCollected(in, &x); !x.rescues {
+		k.removeInParts(in, x)
+	}
 	h := k.loadHead()
 	lacks := in.key == nil
 	switch {
@@ -59,8 +63,8 @@ func (k *key) mergeWhole(in *keyMessage, x meeting) {
 		return
 	case x.isApart && lacks && k.entry().Exists() && k.outlivesRemoval(&h.Deadline, x.Theirs):
 		return
-	case x.isApart && !lacks && !k.entry().Exists() && h.Within(nil) && k.outlivesRemoval(&in.head.Deadline, x.Mine):
-		x.Mine = nil
+	case k.hasCollectedOutlived(in, &x):
+		x.Mine, x.revives = nil, true
 	case lacks || !in.hasSettledValue() && !k.outlivesRemoval(&in.head.Deadline, x.Mine):
 	case ledger.Any(h.Deadline.Writes, ledger.Expired) && !h.Deadline.Within(x.Theirs) && !k.entry().Exists():
 		// It has expired here by a deadline that is out of date, or may be.
@@ -104,7 +108,7 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 	} else if x.whole || was <= object.String || !in.head.Within(x.Mine) {
 		text.was = k.fillText()
 		x.cleared = !x.Theirs.HasAll(k.head.Clears)
-		x.rescues = k.mergeDeadline(in, &x)
+		x.rescues = k.mergeDeadline(in, &x) || x.rescues
 		k.mergeText(&text, in, &x)
 		k.liftSketchExpiry(&text)
 	}
@@ -236,17 +240,17 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 	return k.rescuesKey(x)
 }
 
-// rescuesKey reports whether the joined deadline has a new expiry, and a longer life that this site has given the key.
+// rescuesKey reports whether the joined deadline has a new expiry, and a longer life for which this site answers.
 func (k *key) rescuesKey(x *meeting) bool {
 	mine := &k.head.Deadline
-	var expiredAt int64
+	var expiry ledger.Write
 	for _, w := range mine.Writes {
-		if w.State == ledger.Expired && !x.Mine.Has(w.Dot) {
-			expiredAt = max(expiredAt, w.Deadline)
+		if w.State == ledger.Expired && !x.Mine.Has(w.Dot) && w.Deadline > expiry.Deadline {
+			expiry = w
 		}
 	}
-	return expiredAt != 0 && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
-		return w.Dot.Site() == k.site && outlives(w, k.runner.Clock) && !k.timesLaterLife(w.Dot, expiredAt)
+	return expiry.Deadline != 0 && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
+		return k.answersFor(w, expiry) && outlives(w, k.runner.Clock) && !k.timesLaterLife(w.Dot, expiry.Deadline)
 	})
 }
 
@@ -261,7 +265,9 @@ func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {
 	text.is, text.touched = text.was, x.whole || !in.head.Within(x.Mine)
 	if x.whole || !in.head.Text.Within(x.Mine) {
 		k.join(nil, &h.Text, &in.head.Text, ruleOfStrings, x)
-		text.is = h.Text.Show(ruleOfStrings)
+		if text.is = h.Text.Show(ruleOfStrings); x.revives {
+			k.revive(text, &h.Text, in.head.Text.Show(ruleOfStrings))
+		}
 		k.rescue(text, &h.Text, &in.head.Text, x)
 	}
 }
@@ -287,12 +293,8 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 		own := *x
 		own.Mine, x = k.seenBy(c.name, x), &own
 	}
-	if x.isApart && theirs.IsZero() && k.isRetimedUnseen(&c.place, x.Theirs) { // see outlivesRemoval
+	if x = k.outliveMember(&c.place, theirs, x); x == nil {
 		return
-	}
-	if x.isApart && c.place.IsZero() && k.isRetimedUnseen(theirs, x.Mine) {
-		anew := *x
-		anew.Mine, x = nil, &anew
 	}
 	if expiredUnseen(&c.place, theirs, x) {
 		anew := *x
@@ -308,7 +310,9 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 	} else {
 		k.join(c.name, &c.place, theirs, kindOf(c.name).Rule, x)
 	}
-	c.is, c.touched = valueOf(c.name, &c.place), true
+	if c.is, c.touched = valueOf(c.name, &c.place), true; x.revives && !isRoot(c.name) {
+		k.revive(c, &c.place, valueOf(c.name, theirs))
+	}
 	k.replaceByAdopted(c, x)
 	k.liftMemberDeadline(c, x)
 	k.rescue(c, &c.place, theirs, x)

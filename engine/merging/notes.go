@@ -53,7 +53,7 @@ type memberNote struct {
 	fate object.Fate
 	// retimes says that only the deadline changes.
 	retimes bool
-	// was is known if the command counts. Of a member that goes, its Deadline is known.
+	// was is known if the command counts. Of a member that goes or is retimed, its Deadline is known.
 	was ledger.Value
 }
 
@@ -198,7 +198,7 @@ func (n *note) Member(m *object.MemberChange) {
 	at, kind := len(n.bytes), &datatype.Of(n.was).Members.Kinds[m.Kind]
 	n.bytes = m.Member.Append(append(n.bytes, kind.Tag))
 	noted := memberNote{name: n.bytes[at:], fate: m.Fate, retimes: m.Retimes}
-	if m.Fate == object.Goes {
+	if m.Fate == object.Goes || m.Retimes {
 		noted.was.Deadline = m.Deadline
 	}
 	if n.counts && m.Fate == object.Changes {

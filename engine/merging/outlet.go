@@ -35,6 +35,8 @@ type Outlet struct {
 	// wave counts the partitions that are searched, and not sent yet.
 	wave      int
 	transfers bool // see Transfers
+	// isInsideKey is that of IsInsideKey.
+	isInsideKey bool
 	// backlogBytes is how much else the roll may have at a tick. With more, overflow ends the link.
 	backlogBytes int
 	overflow     bool
@@ -43,8 +45,9 @@ type Outlet struct {
 	// sorted is how many of due keep their places until they are sent, so that no partition waits for ever.
 	sorted int
 	// needs are the keys of the first fetched of those, where values are on disk.
-	needs   shard.Needs
-	fetched int
+	needs      shard.Needs
+	fetched    int
+	plansAgain bool // see lookAhead
 	// postponed are the partitions that wait for the next tick, as for an unreadable value, and leftOut the keys that say skips. See unreadable.go.
 	postponed PartitionSet
 	leftOut   unreadableKeys
@@ -239,6 +242,9 @@ func (o *Outlet) Hear(frame []byte) error {
 		if r.Err() != nil {
 			*report = ledger.Report{Site: o.site}
 		}
+		if o.book.isOutdatedConversion(p, report.Seen) {
+			return ErrOutdatedConversion
+		}
 		if wasAway && !o.book.isAway(p, o.site) {
 			o.book.sweeps.wanted = true
 		}
@@ -301,7 +307,8 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		return dst, false, nil
 	}
 	defer func() {
-		o.transfers = o.wave > 0 || !o.asked.waiting.IsEmpty() || o.search != nil && !o.search.whole.IsEmpty()
+		o.transfers = o.wave > 0 || o.book.mayReadDisk() && slices.ContainsFunc(o.due, o.isInPass) || !o.asked.waiting.IsEmpty() || o.search != nil && !o.search.whole.IsEmpty()
+		o.isInsideKey = len(o.due) > 0 && o.staysWith(o.due[0])
 	}()
 	if o.searchOn() && !o.search.partitions.IsEmpty() {
 		return dst, true, nil
@@ -327,6 +334,10 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 			frame = o.say(frame, p, to)
 		}
 		isFull = len(frame)-empty >= frameBytes || !to.step.From.IsZero()
+		if o.staysWith(p.number) && o.isDue.Has(p.number) { // it keeps its place, instead of the last
+			o.due = o.due[:done+1+len(slices.DeleteFunc(o.due[done+1:], func(number int) bool { return number == p.number }))]
+			break
+		}
 	}
 	o.book.trimScratch()
 	o.sorted = max(o.sorted-done, o.fetched, 0)

@@ -171,6 +171,9 @@ func (n *noted) isPackable() bool {
 // pack moves a packable note, and reports whether it could. The caller removes the note.
 func (b *Book) pack(p *partition, n *noted) bool {
 	if n.member == nil {
+		for i := range n.head.Deadline.Writes {
+			n.head.Deadline.Writes[i].Value = nil // all sites have the superseding deadline
+		}
 		b.packing.stored = n.head.Store(b.packing.stored[:0])
 	} else {
 		b.packing.stored = n.place.Store(b.packing.stored[:0])

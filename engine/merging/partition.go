@@ -176,13 +176,13 @@ func (b *Book) store(p *partition) {
 	k.put(partitionsTable, stored)
 }
 
-// recall finds the dots that this site has given out since its partitions were stored.
+// recall finds the dots that were given out here since the partitions were stored, also under another site_id.
 func (b *Book) recall() error {
 	var w ledgerWalk
 	for w.step(b, func(p *partition, n *noted) {
 		for d := range n.dots {
 			switch {
-			case d.Site() != b.site || p.seen.Has(d):
+			case p.seen.Has(d):
 			case len(p.ahead) > 0 && p.aheadOf(n.database, n.key, n.member).Has(d): // a peer has brought it back
 			case d.Writer() == p.writer:
 				p.seen.Add(ledger.Span{After: p.spanAfter, Last: d})

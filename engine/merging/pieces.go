@@ -220,6 +220,16 @@ func (k *key) withGroups(names [][]byte) [][]byte {
 	return sortNames(names)
 }
 
+// staysWith reports whether the next piece of a whole partition goes before all else. Each piece needs all of its value, and a storage
+// backend would have to load the values of several passes in turn.
+func (o *Outlet) staysWith(number int) bool {
+	to := o.peers[number]
+	return to.searched && to.step.From.Within != "" && o.book.mayReadDisk()
+}
+
+// IsInsideKey reports whether that holds after the last Gather. It needs no turn, and belongs to the goroutine that calls Gather.
+func (o *Outlet) IsInsideKey() bool { return o.isInsideKey }
+
 // continueAt puts the key in which a message has ended on the roll, with a dot that no site has seen.
 func (o *Outlet) continueAt(number int, end ledger.Bound) {
 	if end.Within != "" {

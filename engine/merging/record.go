@@ -1,6 +1,7 @@
 package merging
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"hyperkv/engine/hyperloglog"
@@ -100,6 +101,9 @@ func (k *key) recordDeadline(n *note, e keyspace.Entry) {
 	case n.deed == shard.Expires:
 		w.State, w.Deadline = ledger.Expired, n.deadline
 	case e.Exists() && (n.timed || w.Deadline != 0 && w.Deadline != n.deadline):
+		if n.deed == shard.Times || n.deed == shard.Edits || n.counts { // the value stays
+			w.Value = ledger.AppendSuperseded(k.room(binary.MaxVarintLen64), k.superseded(&k.loadHead().Deadline, ledger.Holds, n.deadline))
+		}
 	case w.Deadline != 0 || n.deed > shard.Overwrites && n.deed != shard.Removes:
 		return
 	case n.deed == shard.Replaces && !n.counts && typeOf(e) == object.String && !hyperloglog.IsSketch(e.Bytes()): // as SET does
@@ -234,7 +238,7 @@ func (k *key) recordMember(m memberNote, counts bool) {
 	switch {
 	case m.fate == object.Goes:
 		k.set(p, ledger.Write{Dot: k.dot(), State: ledger.Gone, Deadline: k.expiryOf(m)})
-	case m.retimes && k.retime(m.name, p):
+	case m.retimes && k.retime(m, p):
 	case counts && kind.Counter:
 		k.add(p, m.was, k.shown(m.name), ledger.Latest)
 	case !kind.Approximate:
@@ -258,13 +262,13 @@ func (k *key) recordMember(m memberNote, counts bool) {
 }
 
 // retime records the deadline of a member apart from its value, and reports whether it could: all sites and nodes must be able to read that.
-func (k *key) retime(name []byte, p *ledger.Place) bool {
+func (k *key) retime(m memberNote, p *ledger.Place) bool {
 	if k.hasOlderPeer() || k.engine.CheckLevel(dotsLevel) != nil {
 		return false
 	}
-	shown := k.shown(name)
+	shown := k.shown(m.name)
 	p.Fill(shown, k.partition.horizon.Settled, ledger.Latest)
-	return shown.Exists && p.Retime(k.dot(), shown.Deadline)
+	return shown.Exists && p.Retime(k.dot(), shown.Deadline, k.superseded(p, ledger.Retimed, m.was.Deadline))
 }
 
 var nameLastID = []byte{datatype.TagLastID}

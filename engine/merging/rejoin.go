@@ -1,6 +1,7 @@
 package merging
 
 import (
+	"errors"
 	"slices"
 
 	"hyperkv/engine/internal/datatype"
@@ -11,10 +12,11 @@ import (
 )
 
 // A site that is new, has restarted empty, was restored, or was left behind or removed lacks tombstones that the others have collected.
-// It sends nothing of a partition until it has taken the partition whole. That transfer is an ordinary join, but for three things:
+// It sends nothing of a partition until it has taken the partition whole. That transfer is an ordinary join, but for four things:
 //
 //   - Two sites may each have collected without the other. One takes the other's partition first (Inlet.takesFirst).
 //   - The data of a converted server may be a copy of what the others have, and must not be added to that.
+//   - The sender may have collected the tombstone of an expiry that a longer life undoes: see outlive.go.
 //   - Values that a release up to 0.6.0 has settled have no dots: see settled.go.
 
 // A rejoin is what a transfer knows of the two sites.
@@ -65,12 +67,6 @@ func (o *Outlet) refusesJoiner(p *partition, to *peer) bool {
 	return refuses
 }
 
-// outlivesRemoval reports whether one site has given a key a longer life, which another has not seen. If that one has let the key expire,
-// the key is to stay. Of two sites that were apart, it may have collected its tombstone, and then any removal counts as an expiry.
-func (k *key) outlivesRemoval(deadline *ledger.Place, seen ledger.Vector) bool {
-	return slices.ContainsFunc(deadline.Writes, func(w ledger.Write) bool { return !seen.Has(w.Dot) && outlives(w, k.runner.Clock) })
-}
-
 // withdrawAdoptedNumber lets a counter of the other sites replace the number that this server had before it became a site.
 func (k *key) withdrawAdoptedNumber(member []byte, mine, theirs *ledger.Place, x *meeting) {
 	isAdopted := func(w ledger.Write) bool {
@@ -111,6 +107,20 @@ func (k *key) replaceByAdopted(c *change, x *meeting) {
 		c.place.Set(ledger.Write{Dot: k.ownDot(c.name), State: ledger.Gone})
 		c.is = ledger.Value{}
 	}
+}
+
+// ErrOutdatedConversion is why a link sends nothing.
+var ErrOutdatedConversion = errors.New("it has earlier writes of this site_id, so the keys that this server had when it became a site may be outdated, " +
+	"as after the restore of a backup from before its conversion: start with an empty data_dir, or set site_accept_copy")
+
+// isOutdatedConversion reports whether a peer lacks the keys of this server's conversion, and has changes of this site from before that.
+func (b *Book) isOutdatedConversion(p *partition, theirs ledger.Vector) bool {
+	for _, adopted := range p.seen {
+		if adopted.Last.Writer() == ledger.WriterOf(b.site, ledger.AdoptingLife) && !theirs.Has(adopted.Last) {
+			return !b.acceptsCopy && slices.ContainsFunc(theirs, func(s ledger.Span) bool { return s.Last.Site() == b.site && s.After < adopted.After })
+		}
+	}
+	return false
 }
 
 // keepsAny reports whether the message has a member that a site has already, and that has outlived the message's clears.

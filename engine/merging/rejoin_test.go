@@ -2,6 +2,7 @@ package merging
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
 	"hyperkv/internal/topology"
@@ -228,6 +229,70 @@ func TestKeyWhoseTTLIsRenewedOutlivesSitesThatWereApart(t *testing.T) {
 		w.tells("k = v until 90000; {k}l = {a}; {k}h = {f=v}")
 		w.finish()
 	}
+}
+
+// expiring has values of each kind that end at 100 ms, and renewals lets them all live on.
+const (
+	expiring = "1 SET k v PX 100; 1 INCRBY {k}n 5; 3 INCRBY {k}n 2; 1 HINCRBY {k}c f 7; 1 HSET {k}c g v; 1 HSET {k}h f v; 1 HINCRBY {k}h n 3; 1 RPUSH {k}l a; " +
+		"1 BF.ADD {k}b a; sync; 1 PEXPIRE {k}b 100; 1 PEXPIRE {k}n 100; 1 PEXPIRE {k}c 100; 1 PEXPIRE {k}l 100; 1 HPEXPIRE {k}h 100 FIELDS 2 f n; settle"
+	renewals = "PEXPIRE k 50, PERSIST k, INCR {k}n, PERSIST {k}n, PERSIST {k}c, PERSIST {k}l, PERSIST {k}b, HPEXPIRE {k}h 50 FIELDS 1 f, HPERSIST {k}h FIELDS 2 f n"
+	renewed  = "k = v; {k}n = 8; {k}c = {f=7 g=v}; {k}l = [a]; {k}h = {f=v n=3}; 1 BF.CARD {k}b → 1; 2 BF.CARD {k}b → 1; 3 BF.CARD {k}b → 1"
+	allDue   = "wait 200; expire 1; expire 2; expire 3"
+)
+
+func newExpiringWorld(t *testing.T) *world {
+	w := newWorld(t, 1, 3, "k", "{k}n", "{k}c", "{k}l", "{k}h")
+	w.tells(expiring)
+	return w
+}
+
+func (w *world) once(steps string) func() { return sync.OnceFunc(func() { w.tells(steps) }) }
+
+func TestLongerLifeOutlivesACollectedExpiry(t *testing.T) {
+	for _, renewer := range []string{"1", "3"} {
+		w := newExpiringWorld(t)
+		w.part(2, w.once(at(renewer, renewals)+"; sync 1 2; "+allDue))
+		w.tells(renewed)
+		w.finish()
+
+		w = newExpiringWorld(t)
+		w.leaveBehind(w.sites[2], w.once(at(renewer, renewals)+"; sync 1 2; "+allDue))
+		w.tells(renewed)
+		w.finish()
+	}
+}
+
+func TestLongerLifeUndoesNoCollectedRemoval(t *testing.T) {
+	w := newWorld(t, 1, 3, "k", "{k}n", "{k}h")
+	w.tells("1 SET k v; 1 INCR {k}n; 1 PEXPIRE {k}n 9000; 1 HSET {k}h f v g v; 1 HPEXPIRE {k}h 9000 FIELDS 1 f; settle")
+	w.leaveBehind(w.sites[2], w.once("1 DEL k {k}n; 1 HDEL {k}h f; 3 PEXPIRE k 90000; 3 PERSIST {k}n; 3 HPERSIST {k}h FIELDS 1 f"))
+	w.tells("k = nil; {k}n = nil; {k}h = {g=v}")
+	w.finish()
+}
+
+func TestLongerLifeOutlivesTheSiteThatHasLostIt(t *testing.T) {
+	for _, steps := range []string{"sync", "settle"} {
+		w := newExpiringWorld(t)
+		backup := len(w.sites[2].records)
+		w.tells(at("3", renewals) + "; " + steps)
+		w.sites[2].restoreTo(backup)
+		w.tells(allDue + "; " + renewed)
+		w.finish()
+	}
+}
+
+// The vectors are not stored with each write of the site, so a start has to find the last dots in the notes.
+func TestSitesStartOnEachOthersData(t *testing.T) {
+	w := newWorld(t, 1, 2, "k", "{k}l", "{k}n")
+	one, two := w.sites[0], w.sites[1]
+	w.tells("1 SET k v; 1 INCR {k}n; sync; 1 DEL k; 1 SADD {k}l a; 2 INCR {k}n")
+	for range 2 {
+		one.records, two.records = two.records, one.records
+		one.restart(0)
+		two.restart(0)
+		w.tells("k = nil; {k}l = {a}; {k}n = 2; settle")
+	}
+	w.finish()
 }
 
 func TestConvertedServerKeepsElementsThatItHasNotSeen(t *testing.T) {

@@ -98,7 +98,7 @@ func (b *Book) isStable(p *partition) bool {
 func (b *Book) hasAllOwnChanges(p *partition, peers []Peer) bool {
 	return len(peers) > 0 && !slices.ContainsFunc(peers, func(peer Peer) bool {
 		known := p.report(uint8(peer.Site))
-		return known == nil || !p.seen.Covers(known.Seen.Of(b.site)) ||
+		return known == nil || !p.seen.Covers(known.Seen.Of(b.site)) || b.isOutdatedConversion(p, known.Seen) ||
 			!p.seen.Covers(known.Ahead.Of(b.site)) && !slices.Contains(p.passedBy, known.Site)
 	})
 }

@@ -118,7 +118,7 @@ func describe(lines []string, what string, p *ledger.Place) []string {
 		line := what + [...]string{ledger.Holds: " written", ledger.Gone: " removed", ledger.Expired: " expired"}[w.State] + " by " + w.Dot.String()
 		if w.State == ledger.Retimed && len(w.Value) > 0 {
 			line = what + " timed by " + w.Dot.String()
-		} else if len(w.Value) > 0 {
+		} else if len(w.Value) > 0 && what != "deadline" {
 			line += fmt.Sprintf(" %.64q", w.Value)
 		}
 		if w.Deadline != 0 {

@@ -92,6 +92,9 @@ func (o *Outlet) plan(number int) {
 	}
 }
 
+// isInPass reports whether some steps of a partition have been sent, and others have not.
+func (o *Outlet) isInPass(number int) bool { return !o.peers[number].step.From.IsZero() }
+
 // mayExceed is a quick test whether a load has more than one step, which counts a name as often as it is on the roll.
 func (o *Outlet) mayExceed(number, bound int) bool {
 	load := 0

@@ -82,7 +82,7 @@ func (o *Outlet) narrow(s *search) {
 	}
 }
 
-// Transfers reports whether whole partitions were still to be sent after the last Gather. It needs no turn, and belongs to the
+// Transfers reports whether whole partitions, or further steps of a large load, were still to be sent after the last Gather. It needs no turn, and belongs to the
 // goroutine that calls Gather.
 func (o *Outlet) Transfers() bool { return o.transfers }
 

@@ -8,6 +8,8 @@ import (
 // A member's deadline merges apart from its value. A change of the deadline alone is a Retimed write beside the value, which keeps its
 // own dot, and beside the runs, which go on counting. The write's Value is the dot of the value that it was meant for: a concurrent
 // value keeps the deadline that it was written with.
+//
+// A write that only changes a deadline, of a member or a key, also names the deadline that it supersedes, at the end of its Value.
 
 // Retimed is the state of such a write. No member is Expired.
 const Retimed = Expired
@@ -15,7 +17,7 @@ const Retimed = Expired
 func isRetimed(w Write) bool { return w.State == Retimed }
 
 // Retime gives what a filled place shows another deadline, 0 for none. It reports false if the place has a write with the dot already.
-func (p *Place) Retime(dot Dot, deadline int64) bool {
+func (p *Place) Retime(dot Dot, deadline, superseded int64) bool {
 	if p.write(dot) != nil {
 		return false
 	}
@@ -23,8 +25,26 @@ func (p *Place) Retime(dot Dot, deadline int64) bool {
 	if at := latestValue(p.Writes); at >= 0 {
 		target = p.Writes[at].Dot
 	}
-	p.Writes = append(slices.DeleteFunc(p.Writes, isRetimed), Write{Dot: dot, State: Retimed, Value: AppendDot(nil, target), Deadline: deadline})
+	p.Writes = append(slices.DeleteFunc(p.Writes, isRetimed), Write{Dot: dot, State: Retimed, Value: AppendSuperseded(AppendDot(nil, target), superseded), Deadline: deadline})
 	return true
+}
+
+// AppendSuperseded appends a deadline to the Value of a write, unless that is 0.
+func AppendSuperseded(dst []byte, deadline int64) []byte {
+	if deadline == 0 {
+		return dst
+	}
+	return binary.AppendUvarint(dst, uint64(deadline))
+}
+
+// Superseded returns that deadline, of a Retimed write or one of a key's deadline.
+func (w *Write) Superseded() int64 {
+	value := w.Value
+	if w.State == Retimed {
+		value = value[min(len(value), dotBytes):]
+	}
+	deadline, _ := binary.Uvarint(value)
+	return int64(deadline)
 }
 
 // latestValue is the index of the write with a value that wins, -1 if there is none.
@@ -43,7 +63,7 @@ func longestRetiming(writes []Write, value int) int {
 	longest := -1
 	for i := range writes {
 		w := &writes[i]
-		if w.State != Retimed || value >= 0 && (len(w.Value) != dotBytes || Dot(binary.LittleEndian.Uint64(w.Value)) != writes[value].Dot) {
+		if w.State != Retimed || value >= 0 && (len(w.Value) < dotBytes || Dot(binary.LittleEndian.Uint64(w.Value)) != writes[value].Dot) {
 			continue
 		}
 		if longest < 0 || uint64(w.Deadline-1) > uint64(writes[longest].Deadline-1) || // 0 is the longest

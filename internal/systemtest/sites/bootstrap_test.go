@@ -123,3 +123,26 @@ func TestClusterFromAFormerSiteBecomesNoSite(t *testing.T) {
 	}
 	systemtest.Contains(t, c.Nodes[0].Log(), "site_accept_copy")
 }
+
+func TestBackupFromBeforeTheConversionRewindsNoOtherSite(t *testing.T) {
+	all := newSites(t, 2)
+	a, b, backup := all[0], all[1], filepath.Join(t.TempDir(), "backup")
+	b.startWith([]string{"--data-dir", b.dir})
+	b.do("SET price old", "SET account 1")
+	systemtest.Succeeds(t, "backup", b.dir, backup)
+	b.server.Stop()
+	a.start()
+	b.start()
+	agree(b, a)
+	a.do("SET price new", "DEL account")
+	b.kill()
+	systemtest.Succeeds(t, "restore", backup, b.dir, "--force")
+	for range 2 {
+		b.start()
+		b.await("site_accept_copy", "DEL", "none")
+		testkit.Expect(t, a, "1) \"new\"\n2) (nil)", "MGET", "price", "account")
+		b.kill()
+	}
+	b.start("--site-accept-copy", "yes")
+	a.await(`"old"`, "GET", "price")
+}

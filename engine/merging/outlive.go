@@ -1,0 +1,98 @@
+package merging
+
+import (
+	"slices"
+
+	"hyperkv/shard/ledger"
+)
+
+// A longer life wins over a concurrent expiry, and loses to a concurrent removal. But a site that has run without the other has collected
+// the tombstone that told which it was. It may have been an expiry if the deadline that the longer life has superseded is over, and
+// then the key or member stays. If each site has collected without the other, that deadline is forgotten too, and any removal counts
+// as an expiry.
+//
+//   - A site that has the value writes it again, as for any rescue. If the sites were apart, and the sender has no note left, that is
+//     not needed: the sender is going to take the partition whole too.
+//   - A site that has removed the value takes it as new. It writes a counter again, whose runs it has cleared.
+
+// superseded returns the earliest deadline that another site may still have of a place whose data has had a deadline, 0 for none.
+func (k *key) superseded(p *ledger.Place, state ledger.State, deadline int64) int64 {
+	for i := range p.Writes {
+		w := &p.Writes[i]
+		if at := w.Superseded(); w.State == state && at != 0 && (deadline == 0 || at < deadline) && !k.partition.horizon.Stable.Has(w.Dot) {
+			deadline = at
+		}
+	}
+	return deadline
+}
+
+// isLongerLife reports whether a write with a state gives a life that has not ended, and that a site has not seen.
+func (k *key) isLongerLife(w ledger.Write, state ledger.State, seen ledger.Vector) bool {
+	return w.State == state && !seen.Has(w.Dot) && endsAfter(w, k.runner.Clock)
+}
+
+// outlivesRemoval reports whether the deadline of a key has such a write.
+func (k *key) outlivesRemoval(deadline *ledger.Place, seen ledger.Vector) bool {
+	return slices.ContainsFunc(deadline.Writes, func(w ledger.Write) bool { return k.isLongerLife(w, ledger.Holds, seen) })
+}
+
+// isRetimedUnseen is outlivesRemoval for a member.
+func (k *key) isRetimedUnseen(p *ledger.Place, seen ledger.Vector) bool {
+	return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return k.isLongerLife(w, ledger.Retimed, seen) })
+}
+
+// mayHaveExpired reports whether the sender may have collected an expiry that a write of this site's place undoes.
+func (k *key) mayHaveExpired(mine *ledger.Place, state ledger.State, x *meeting) bool {
+	return x.isBehind && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
+		return k.isLongerLife(w, state, x.Theirs) && (x.isApart || w.Superseded() != 0 && w.Superseded() <= k.runner.Clock)
+	})
+}
+
+// outlivesCollected reports whether the key is to be rescued, though the sender has nothing of its life, and no tombstone.
+func (k *key) outlivesCollected(in *keyMessage, x *meeting) bool {
+	return x.isBehind && x.piece == piece{} && !hasTombstone(&in.head) && !in.showsAny(x.Mine) &&
+		k.shallowEntry().Exists() && k.mayHaveExpired(&k.loadHead().Deadline, ledger.Holds, x)
+}
+
+// hasCollectedOutlived reports whether this site has removed a key that the sender keeps for its longer life, and has no tombstone left.
+func (k *key) hasCollectedOutlived(in *keyMessage, x *meeting) bool {
+	h := k.loadHead()
+	return !x.healing && len(h.Clears)+len(h.Deadline.Writes) == 0 && isCollected(&h.Text) && !k.shallowEntry().Exists() &&
+		k.outlivesRemoval(&in.head.Deadline, x.Mine) && (x.isApart || in.showsAny(x.Mine))
+}
+
+// showsAny reports whether the message has a text or a member that a site has seen.
+func (m *keyMessage) showsAny(seen ledger.Vector) bool { return m.head.Text.ShowsAny(seen) || m.keepsAny(seen) }
+
+func hasTombstone(h *ledger.Head) bool {
+	return len(h.Clears) > 0 || ledger.Any(h.Text.Writes, ledger.Gone) || ledger.Any(h.Deadline.Writes, ledger.Expired)
+}
+
+// isCollected reports whether a place has nothing but the runs that a collected removal has cleared.
+func isCollected(p *ledger.Place) bool { return len(p.Writes) == 0 && !p.Counts() }
+
+// outliveMember applies the rules to a member before its join. It returns the meeting for that, nil if the member stays as it is.
+func (k *key) outliveMember(mine, theirs *ledger.Place, x *meeting) *meeting {
+	switch {
+	case !x.isBehind && !x.isApart:
+	case x.isApart && theirs.IsZero() && k.isRetimedUnseen(mine, x.Theirs):
+		return nil
+	case isCollected(theirs) && k.mayHaveExpired(mine, ledger.Retimed, x):
+		rescuing := *x
+		rescuing.rescues = true
+		return &rescuing
+	case x.isApart && isCollected(mine) && k.isRetimedUnseen(theirs, x.Mine):
+		anew := *x
+		anew.Mine, anew.revives = nil, true
+		return &anew
+	}
+	return x
+}
+
+// revive gives a joined counter the value that the sender shows.
+func (k *key) revive(c *change, mine *ledger.Place, theirs ledger.Value) {
+	if len(mine.Runs) > 0 && theirs.Exists && !c.is.Equal(theirs) {
+		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: theirs.Bytes, Deadline: theirs.Deadline})
+		c.is = theirs
+	}
+}
