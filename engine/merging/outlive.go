@@ -8,8 +8,7 @@ import (
 
 // A longer life wins over a concurrent expiry, and loses to a concurrent removal. But a site that has run without the other has collected
 // the tombstone that told which it was. It may have been an expiry if the deadline that the longer life has superseded is over, and
-// then the key or member stays. If each site has collected without the other, that deadline is forgotten too, and any removal counts
-// as an expiry.
+// then the key or member stays. If each site has collected without the other, either may have had any earlier deadline.
 //
 //   - A site that has the value writes it again, as for any rescue. If the sites were apart, and the sender has no note left, that is
 //     not needed: the sender is going to take the partition whole too.
@@ -44,7 +43,7 @@ func (k *key) isRetimedUnseen(p *ledger.Place, seen ledger.Vector) bool {
 // mayHaveExpired reports whether the sender may have collected an expiry that a write of this site's place undoes.
 func (k *key) mayHaveExpired(mine *ledger.Place, state ledger.State, x *meeting) bool {
 	return x.isBehind && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
-		return k.isLongerLife(w, state, x.Theirs) && (x.isApart || w.Superseded() != 0 && w.Superseded() <= k.runner.Clock)
+		return k.isLongerLife(w, state, x.Theirs) && w.Superseded() != 0 && (x.isApart || w.Superseded() <= k.runner.Clock)
 	})
 }
 

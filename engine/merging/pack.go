@@ -172,7 +172,8 @@ func (n *noted) isPackable() bool {
 func (b *Book) pack(p *partition, n *noted) bool {
 	if n.member == nil {
 		for i := range n.head.Deadline.Writes {
-			n.head.Deadline.Writes[i].Value = nil // all sites have the superseding deadline
+			w := &n.head.Deadline.Writes[i]
+			w.Value = ledger.AppendSuperseded(nil, min(w.Superseded(), 1)) // by now it only matters that there was one
 		}
 		b.packing.stored = n.head.Store(b.packing.stored[:0])
 	} else {

@@ -1,6 +1,7 @@
 package merging
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -400,6 +401,9 @@ func TestSitesAgreeAfterARejoin(t *testing.T) {
 			if backup := len(s.records) * w.random.IntN(2); w.random.IntN(2) == 0 {
 				work(10)
 				w.settle(w.sites...)
+				if other := w.anySite(); backup > 0 && w.random.IntN(3) == 0 { // as in seeding
+					s.records, backup = slices.Clone(other.records), w.random.IntN(len(other.records)+1)
+				}
 				s.restoreTo(backup)
 			} else if w.random.IntN(2) == 0 {
 				w.leaveBehind(s, func() { work(1) })

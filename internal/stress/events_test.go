@@ -28,6 +28,7 @@ var events = []*entry{
 	{name: "exported-volume", traits: "disaster empty-volume", needs: "sites !nodes !disaster", begin: exportedVolume, weight: 0.5},
 	{name: "standalone-volume", traits: "disaster empty-volume", needs: "sites !nodes !disaster", begin: standaloneVolume, weight: 0.5},
 	{name: "forget-site", traits: "outage", needs: "sites !nodes", begin: forgetSite, weight: 0.5},
+	{name: "mistype-site", traits: "outage", needs: "sites !nodes aof", begin: mistypeSite, weight: 0.5},
 	{name: "loss", traits: "disaster outage", needs: "nodes|three-sites !disaster !followed", begin: loss},
 
 	{name: "snapshot", begin: send("BGSAVE")},
@@ -171,6 +172,13 @@ func (s *server) flagsWithoutSite() []string {
 func forgetSite(w *world, s *server) func() {
 	end := keepDown(w, s)
 	s.startBySlip(s.flagsWithoutSite())
+	return end
+}
+
+// mistypeSite is an operator who once starts a site with another site_id.
+func mistypeSite(w *world, s *server) func() {
+	end := keepDown(w, s)
+	s.startBySlip(append(s.flags(), "--site-id", "9"))
 	return end
 }
 
