@@ -139,10 +139,10 @@ func (in *Inlet) searchOn(dst []byte) []byte {
 		if in.missed.waiting.IsEmpty() || bytesMax > 0 && in.keys.bytes > bytesMax/2 {
 			return dst
 		}
-		in.search = in.missed.next()
+		in.search = in.missed.nextWhole()
 	}
 	more := in.search.step(in.book, &in.keys, nil)
-	if in.missed.trim(in.search, &in.keys, bytesMax); !more {
+	if in.missed.trim(in.search, &in.search.whole, &in.keys, bytesMax); !more {
 		for number := range in.search.whole.All {
 			dst = in.appendWant(dst, number)
 		}

@@ -30,8 +30,7 @@ type Outlet struct {
 	search   *search
 	searched int   // bytes that searches have put on the roll
 	asked    waves // whole, and not searched for yet
-	// omitted are the partitions of which changed lacks some names: see omits.
-	omitted PartitionSet
+	unlisted waves // see unlisted.go
 	// wave counts the partitions that are searched, and not sent yet.
 	wave      int
 	transfers bool // see Transfers
@@ -155,7 +154,7 @@ func (b *Book) NewOutlet(site int, partitions PartitionSet, wake func()) *Outlet
 // NewOutletAt makes one for some of the Book's partitions, and a site that has named a feature level. wake says that Gather may have
 // something; it is called under the turn, and must not block.
 func (b *Book) NewOutletAt(site, level int, partitions PartitionSet, wake func()) *Outlet {
-	o := &Outlet{book: b, site: uint8(site), partitions: partitions, wake: wake, search: &search{partitions: partitions}}
+	o := &Outlet{book: b, site: uint8(site), partitions: partitions, wake: wake, unlisted: waves{waiting: partitions}}
 	peers := make([]peer, 0, partitions.Len())
 	for number := range partitions.All {
 		peers = append(peers, peer{})
@@ -179,11 +178,16 @@ const sentParts = 4
 
 // note puts a name on the roll. hash is that of its key.
 func (o *Outlet) note(number int, n *named, hash uint64, own bool) {
-	if !o.partitions.Has(number) || !o.heard || o.overflow || o.asked.waiting.Has(number) && o.peers[number].step.From.IsZero() {
+	if !o.partitions.Has(number) || o.unlisted.waiting.Has(number) || o.overflow || o.asked.waiting.Has(number) && o.peers[number].step.From.IsZero() {
 		return
 	}
 	if !own {
-		if to := o.peers[number]; !to.wanted && (to.seen.Has(n.dot) || o.omits(number, n.dot)) {
+		switch p, to := o.book.partitions[number], o.peers[number]; {
+		case to.wanted:
+		case to.seen.Has(n.dot):
+			return
+		case p.awaited != nil && p.floorAhead.Has(n.dot):
+			o.unlist(number)
 			return
 		}
 	}
@@ -221,7 +225,9 @@ func (o *Outlet) Hear(frame []byte) error {
 			}
 			if o.leaveWave(to); o.search != nil { // which leaves out what was sent
 				o.search.whole.Remove(number)
+				o.search.partitions.Remove(number)
 			}
+			o.unlisted.waiting.Remove(number)
 			o.asked.waiting.Add(number)
 			o.wake()
 			continue
@@ -274,11 +280,14 @@ func (o *Outlet) tick() {
 		o.overflow, o.changed = true, roll{}
 		o.wake()
 	}
-	o.searchOmitted()
+	if o.search == nil && o.mayList() {
+		o.wake()
+	}
 	for number := range o.partitions.All {
 		p, to := o.book.partitions[number], o.peers[number]
 		if o.changed.bytes > 0 && !o.isDue.Has(number) && !to.wanted {
 			o.changed.prune(number, to.seen)
+			o.unlistRelayed(number)
 		}
 		if o.changed.bytes == 0 || o.changed.bytesOf(number) == 0 {
 			to.merges = p.merges
@@ -345,29 +354,36 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		frame = dst
 	}
 	o.searched = min(o.searched, o.changed.bytes)
-	return frame, len(o.due) > 0 || o.search != nil || !o.asked.waiting.IsEmpty(), nil
+	return frame, len(o.due) > 0 || o.search != nil || !o.asked.waiting.IsEmpty() || o.mayList(), nil
 }
 
 // searchOn takes a step of the search that is needed, and says whether there is more of it.
 func (o *Outlet) searchOn() (more bool) {
 	if o.search == nil {
+		o.search = o.nextListing()
+	}
+	if o.search == nil {
 		if o.wave > 0 || o.asked.waiting.IsEmpty() {
 			return false
 		}
-		o.search = o.asked.next()
+		o.search = o.asked.nextWhole()
 		o.search.outlet = o
 	}
 	before := o.changed.bytes
 	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { // a peer gets no changes until it has the floor
-		return !o.peers[number].seen.Has(d) && !o.book.partitions[number].horizon.Floor.Has(d) && !o.omits(number, d)
+		return !o.peers[number].seen.Has(d) && !o.book.partitions[number].horizon.Floor.Has(d)
 	})
 	if o.changed.bytes > before {
 		o.book.catchUp()
 	}
-	o.asked.trim(o.search, &o.changed, o.book.waveBytesFor(o.partitions))
+	o.asked.trim(o.search, &o.search.whole, &o.changed, o.book.waveBytesFor(o.partitions))
+	o.unlisted.trim(o.search, &o.search.partitions, &o.changed, o.book.waveBytesFor(o.partitions))
 	o.narrow(o.search)
 	if o.searched = max(o.searched+o.changed.bytes-before, 0); !more {
-		o.wave = o.search.whole.Len()
+		o.wave += o.search.whole.Len()
+		for number := range o.search.partitions.All {
+			o.makeDue(number)
+		}
 		for number := range o.search.whole.All {
 			to := o.peers[number]
 			to.searched, to.searchedTo, to.inWave = true, o.search.to, true
@@ -390,8 +406,8 @@ func (o *Outlet) nextKind(p *partition) byte {
 			return kindOffer
 		}
 		return 0
-	case o.omitted.Has(p.number) && !to.seen.Covers(p.floorAhead):
-		return kindDigest
+	case o.unlisted.waiting.Has(p.number):
+		return 0
 	case to.seen.Covers(p.seen) && !to.relays || !p.seen.Covers(to.floor): // in the second case this site is offered the partition
 		return kindDigest
 	}

@@ -61,7 +61,9 @@ func (k *key) hasCollectedOutlived(in *keyMessage, x *meeting) bool {
 }
 
 // showsAny reports whether the message has a text or a member that a site has seen.
-func (m *keyMessage) showsAny(seen ledger.Vector) bool { return m.head.Text.ShowsAny(seen) || m.keepsAny(seen) }
+func (m *keyMessage) showsAny(seen ledger.Vector) bool {
+	return m.head.Text.ShowsAny(seen) || m.keepsAny(seen)
+}
 
 func hasTombstone(h *ledger.Head) bool {
 	return len(h.Clears) > 0 || ledger.Any(h.Text.Writes, ledger.Gone) || ledger.Any(h.Deadline.Writes, ledger.Expired)

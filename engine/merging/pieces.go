@@ -48,7 +48,7 @@ func isDivisible(member []byte) bool {
 
 // hasDivisibleMembers is false for the types whose members depend on each other, as those of a document do.
 func hasDivisibleMembers(t object.Type) bool {
-	return t > object.String && levelOf(t) < documentLevel || t == object.CountMin
+	return t > object.String && levelOf(t) < documentLevel || t == object.CountMin || t == object.Suggestions
 }
 
 func appendPosition(dst []byte, database int, key, member []byte) []byte {

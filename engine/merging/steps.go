@@ -237,35 +237,6 @@ func (in *Inlet) appendWant(dst []byte, number int) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(append(dst, kindWantInSteps), uint64(number)), uint64(w))
 }
 
-// omits reports whether a dot of another site stays off the roll, because it is below the floor of a partition that is arriving whole.
-// A peer that lacks the dot will have to take the partition whole too, and is sent no changes meanwhile.
-func (o *Outlet) omits(number int, d ledger.Dot) bool {
-	if p := o.book.partitions[number]; p.awaited == nil || !p.floorAhead.Has(d) {
-		return false
-	}
-	o.omitted.Add(number)
-	return true
-}
-
-// searchOmitted puts those dots on the roll after all, if the transfer has ended before the floor has risen to them.
-func (o *Outlet) searchOmitted() {
-	if o.search != nil || o.wave > 0 {
-		return
-	}
-	var lacking PartitionSet
-	for number := range o.omitted.All {
-		if p := o.book.partitions[number]; p.awaited == nil {
-			if o.omitted.Remove(number); !o.peers[number].seen.Covers(p.floorAhead) {
-				lacking.Add(number)
-			}
-		}
-	}
-	if !lacking.IsEmpty() {
-		o.search = &search{partitions: lacking}
-		o.wake()
-	}
-}
-
 // learn is step 2 for the message whose keys have been joined. A whole partition removes keys without tombstones, so the floor
 // that says so rises together with the partition's vector, whichever site completes that.
 func (in *Inlet) learn(p *partition) {

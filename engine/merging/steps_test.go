@@ -334,6 +334,33 @@ func TestNamesOfOnePartitionComeInWaves(t *testing.T) {
 	w.close()
 }
 
+func TestBacklogIsListedInWaves(t *testing.T) {
+	const bound, keys = 8 << 10, 3000
+	var tags []string
+	for i := range 64 {
+		tags = append(tags, fmt.Sprintf("{%d}", i))
+	}
+	w := newWorld(t, 1, 3, tags...)
+	for _, s := range w.sites {
+		s.each(func(b *Book) { b.waveBytes = bound })
+	}
+	w.exchange(w.sites...)
+	w.cut(w.sites[0], w.sites[1])
+	for i := range keys {
+		w.sites[0].ask("SET", fmt.Sprintf("%s%0100d", tags[i%len(tags)], i), "v")
+	}
+	w.cut(w.sites[0], w.sites[2])
+	for from, s := range w.sites[:2] { // the second relays
+		for to, steps := w.sites[from+1], 0; to.ask("DBSIZE") != strconv.Itoa(keys); steps++ {
+			w.step(s, to)
+			if to.tick(); s.rollBytes()+to.rollBytes() > 100*keys/2 || steps > 10_000 {
+				w.fail("after %d steps, %d and %d bytes of names wait", steps, s.rollBytes(), to.rollBytes())
+			}
+		}
+	}
+	w.finish()
+}
+
 func TestRemovalOfManyCountersTravelsInPieces(t *testing.T) {
 	w := hotWorld(t, 2)
 	one, two := w.sites[0], w.sites[1]

@@ -16,6 +16,8 @@ import (
 //     a sender leaves half of that one's ranges to a later wave.
 //  3. The next wave begins when the last has been sent, or when most of its names are done with at the receiver.
 //
+// The changes that a peer lacks are searched in waves too: see unlisted.go.
+//
 // Each wave walks all keys of the shard. The keys fit into max_memory, so there are a few dozen waves at most.
 
 // waves are the partitions of one end of a link that wait for their search.
@@ -32,32 +34,34 @@ func (b *Book) waveBytesFor(partitions PartitionSet) int {
 	return max(shareOf(accounts.PeerNames.Of(b.engine.MaxMemory()), partitions), slot.Partitions)
 }
 
-// next is step 1.
-func (w *waves) next() *search {
-	s := &search{whole: w.waiting, to: ledger.RangeCount}
+// next is step 1 for some of the waiting partitions.
+func (w *waves) next(wave PartitionSet) PartitionSet {
 	if w.size > 0 {
-		s.whole = w.waiting.first(w.size)
+		wave = wave.first(w.size)
 	}
-	if w.waiting = w.waiting.Without(s.whole); w.waiting.IsEmpty() {
+	if w.waiting = w.waiting.Without(wave); w.waiting.IsEmpty() {
 		w.size = 0
 	}
-	return s
+	return wave
 }
 
-// trim is step 2.
-func (w *waves) trim(s *search, r *roll, bytesMax int) {
+// nextWhole begins the search for a wave of whole partitions.
+func (w *waves) nextWhole() *search { return &search{whole: w.next(w.waiting), to: ledger.RangeCount} }
+
+// trim is step 2, for one of a search's two sets of partitions.
+func (w *waves) trim(s *search, wave *PartitionSet, r *roll, bytesMax int) {
 	if bytesMax == 0 || r.bytes <= bytesMax {
 		return
 	}
 	var bytes int
-	for number := range s.whole.All {
+	for number := range wave.All {
 		bytes += r.bytesOf(number)
 	}
-	if size := s.whole.Len(); bytes > bytesMax && size > 1 {
+	if size := wave.Len(); bytes > bytesMax && size > 1 {
 		w.size = size / 2
-		for number := range s.whole.Without(s.whole.first(w.size)).All {
+		for number := range wave.Without(wave.first(w.size)).All {
 			r.remove(number, ledger.Ranges{From: ledger.Bound{Range: s.from(number)}, To: ledger.End})
-			s.whole.Remove(number)
+			wave.Remove(number)
 			w.waiting.Add(number)
 		}
 	}
