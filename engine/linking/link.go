@@ -234,6 +234,9 @@ func (l *link) pace(frameBytes int) (err error) {
 	return err
 }
 
+// One wait for the indexes is short, and stands for a usual frame. A step of a large load has many times as many documents.
+const indexedBytes, indexWaitsMax = 32 << 10, 12
+
 func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
 	d := l.desk
 	err := in.Check(frame)
@@ -245,7 +248,9 @@ func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
 	}
 	set := d.shard.Set()
 	d.site.engine.AwaitJournal(l.reach)
-	set.AwaitIndexes(d.shard)
+	for range 1 + min(len(frame)/indexedBytes, indexWaitsMax) {
+		set.AwaitIndexes(d.shard)
+	}
 	set.AwaitRoom()
 	if in.NeedsOwn() {
 		if ended := d.do(func(*merging.Book) { in.AddOwnNeeds() }); ended != nil {
