@@ -132,17 +132,11 @@ func TestStreamsThatClientsWaitOnLeaveMemory(t *testing.T) {
 	}
 }
 
-// startUnpaged starts a site, which loads lists whole like all other values.
-func startUnpaged(t *testing.T) inside {
-	_, name := pretend()
-	s := start(t, name, "data_dir="+quickDir(t), "appendonly=no", "site_id=1", fmt.Sprint("site_port=", testkit.FreePort(t)))
-	s.await("CRDT.DIGEST", "integer")
-	return s
-}
-
 func TestOversizedValueCanBeTrimmed(t *testing.T) {
 	t.Parallel()
-	s := startUnpaged(t)
+	_, name := pretend()
+	s := start(t, name, "data_dir="+quickDir(t), "appendonly=no", "site_id=1", fmt.Sprint("site_port=", testkit.FreePort(t))) // whose lists cannot outgrow memory
+	s.await("CRDT.DIGEST", "integer")
 	s.push("queue", smallLimit*3/2)
 	s.do(fmt.Sprint("SETRANGE text ", smallLimit, " end"), "DEBUG DEMOTE", fmt.Sprint("CONFIG SET maxmemory ", smallLimit))
 
@@ -158,36 +152,37 @@ func TestOversizedValueCanBeTrimmed(t *testing.T) {
 	const rounds = 50
 	n := s.during(loads, func() {
 		for range rounds {
-			s.expect("LMOVE queue other LEFT LEFT", valueOf("queue"))
+			s.expect("SETRANGE text 0 same-length", fmt.Sprint(smallLimit+3))
 			s.do("SET small v")
 		}
 	})
-	if n > rounds*3/2 { // the short list may be loaded in each round
+	if n > rounds/5 {
 		t.Errorf("%d loads in %d rounds", n, rounds)
 	}
 	s.do("DEBUG DEMOTE")
 	if n := s.during(loads, func() {
-		for i := range rounds {
-			s.expect(fmt.Sprint("LINDEX queue ", i), valueOf("queue"))
+		for range rounds {
+			s.expect("GETRANGE text 0 3", "same")
 		}
 	}); n > rounds/5 {
 		t.Errorf("%d loads for %d reads in a row", n, rounds)
 	}
 	testkit.Eventually(t, "the idle value to be demoted", func() bool { return s.fact("used_memory_dataset") < smallLimit })
 
+	s.expect("LMOVE queue other LEFT LEFT", valueOf("queue"))
 	s.do("LTRIM queue 0 9", "RPUSH queue more", "SET text short")
 	s.expect("LLEN queue", "11")
 }
 
 func TestSmallValueIsLoadedBesideAnOversizedOne(t *testing.T) {
 	t.Parallel()
-	s := startUnpaged(t)
-	s.push("queue", smallLimit*3/2)
-	s.push("bulky", smallLimit/8)
-	s.do("RPUSH small a", "DEBUG DEMOTE", fmt.Sprint("CONFIG SET maxmemory ", smallLimit))
+	_, name := pretend()
+	s := start(t, name, "data_dir="+quickDir(t), "appendonly=no", "worker_threads=1")
+	s.do(fmt.Sprint("SETRANGE text ", smallLimit*3/2, " a"), fmt.Sprint("SETRANGE bulky ", smallLimit/8, " a"), "SET small "+element(0, 100))
+	s.do("DEBUG DEMOTE", fmt.Sprint("CONFIG SET maxmemory ", smallLimit))
 
-	s.expect("LMOVE queue bulky LEFT LEFT", "OOM the values that the command needs do not fit into max_memory together")
-	s.expect("LMOVE queue small LEFT LEFT", valueOf("queue"))
+	s.expect("MGET text bulky", "OOM the values that the command needs do not fit into max_memory together")
+	s.expect("MGET text small", element(0, 100))
 }
 
 func TestFirstStartStaysWithinLimit(t *testing.T) {
