@@ -31,6 +31,8 @@ type Outlet struct {
 	searched int   // bytes that searches have put on the roll
 	asked    waves // whole, and not searched for yet
 	unlisted waves // see unlisted.go
+	// listedTick is when the search for those has begun, and afterwards until when the next one waits.
+	listedTick int
 	// wave counts the partitions that are searched, and not sent yet.
 	wave      int
 	transfers bool // see Transfers
@@ -99,7 +101,7 @@ type search struct {
 	partitions, whole PartitionSet
 	ledger            ledgerWalk
 	data              dataWalk
-	// Of a whole partition it takes the ranges before to that the outlet's pass has yet to send. outlet is nil for an inlet's search.
+	// Of a whole partition it takes the ranges before to that the outlet's pass has yet to send. outlet is nil unless an outlet searches for whole partitions.
 	to     int
 	outlet *Outlet
 }
@@ -381,8 +383,8 @@ func (o *Outlet) searchOn() (more bool) {
 	o.narrow(o.search)
 	if o.searched = max(o.searched+o.changed.bytes-before, 0); !more {
 		o.wave += o.search.whole.Len()
-		for number := range o.search.partitions.All {
-			o.makeDue(number)
+		if o.search.outlet == nil {
+			o.endListing()
 		}
 		for number := range o.search.whole.All {
 			to := o.peers[number]

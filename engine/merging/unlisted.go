@@ -13,7 +13,7 @@ import "hyperkv/shard/ledger"
 func (o *Outlet) nextListing() *search {
 	var lacking PartitionSet
 	for number := range o.listable().All {
-		if p := o.book.partitions[number]; len(p.ahead) > 0 || !o.peers[number].seen.Covers(p.seen) {
+		if o.peerLacks(number) {
 			lacking.Add(number)
 		} else {
 			o.unlisted.waiting.Remove(number)
@@ -22,7 +22,25 @@ func (o *Outlet) nextListing() *search {
 	if lacking.IsEmpty() {
 		return nil
 	}
+	o.listedTick = o.book.ticks
 	return &search{partitions: o.unlisted.next(lacking)}
+}
+
+func (o *Outlet) peerLacks(number int) bool {
+	p := o.book.partitions[number]
+	return len(p.ahead) > 0 || !o.peers[number].seen.Covers(p.seen)
+}
+
+// While transfers go on, partitions become listable a few at a time, and each search walks all of the ledger. So the next one waits
+// listingRestTimes as long as the last has taken.
+const listingRestTimes = 8
+
+// endListing is called when a search for unlisted partitions is over.
+func (o *Outlet) endListing() {
+	o.listedTick = o.book.ticks + listingRestTimes*(o.book.ticks-o.listedTick)
+	for number := range o.search.partitions.All {
+		o.makeDue(number)
+	}
 }
 
 func (o *Outlet) mayList() bool { return o.listable() != PartitionSet{} }
@@ -37,6 +55,13 @@ func (o *Outlet) listable() (some PartitionSet) {
 	for number := range o.unlisted.waiting.All {
 		if p, seen := o.book.partitions[number], o.peers[number].seen; seen.Covers(p.horizon.Floor) && (p.awaited == nil || seen.Covers(p.floorAhead)) {
 			some.Add(number)
+		}
+	}
+	if some != o.unlisted.waiting && o.book.ticks < o.listedTick {
+		for number := range some.All {
+			if o.peerLacks(number) {
+				some.Remove(number)
+			}
 		}
 	}
 	return some
