@@ -15,12 +15,10 @@ import inspect
 import logging
 import time
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._process import ServerError
-
-if TYPE_CHECKING:
-    from .storage import StorageBackend
+from ._storage_backend import StorageBackend
 
 log = logging.getLogger("kvstore.storage")
 
@@ -65,8 +63,8 @@ class Probe:
     """One probe of a backend. It runs on the backend's loop; any thread may call hanging()."""
 
     def __init__(
-        self, backend: "StorageBackend", strict: bool = False, call_seconds: float = CALL_SECONDS,
-        factory: Callable[[], "StorageBackend"] | None = None, spares_dataset: bool = False,
+        self, backend: StorageBackend, strict: bool = False, call_seconds: float = CALL_SECONDS,
+        factory: Callable[[], StorageBackend] | None = None, spares_dataset: bool = False,
     ) -> None:
         """factory makes another object for the same store. With spares_dataset, a store that has a dataset is only read."""
         self._spares_dataset = spares_dataset

@@ -8,12 +8,9 @@ import socket
 import stat
 import struct
 from collections.abc import AsyncIterator
-from typing import TYPE_CHECKING
 
+from ._storage_backend import StorageBackend
 from ._storage_probe import Probe, log
-
-if TYPE_CHECKING:
-    from .storage import StorageBackend
 
 _VERSION = b"1"
 _FIELDS_MAX = 4096  # a message beyond these two bounds ends the connection
@@ -33,7 +30,7 @@ class _ProtocolError(Exception):
 
 
 @contextlib.asynccontextmanager
-async def listening(backend: "StorageBackend", probe: Probe, path: str, mode: int) -> AsyncIterator[None]:
+async def listening(backend: StorageBackend, probe: Probe, path: str, mode: int) -> AsyncIterator[None]:
     """Opens, probes and serves a backend at a path. At the exit an open batch is rolled back, and the backend is closed."""
     owner = asyncio.Lock()  # held by the connection that may use the store, until its last batch is over
     connections: dict[asyncio.Task[None], asyncio.StreamWriter] = {}
@@ -91,7 +88,7 @@ def _as_bytes(value: object, method: str) -> bytes:
 class _Connection:
     """One connection of a server. Each read is a task, and one more task runs all batches."""
 
-    def __init__(self, backend: "StorageBackend", reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    def __init__(self, backend: StorageBackend, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._backend, self._reader, self._writer = backend, reader, writer
         self._writes: asyncio.Queue[_Request] = asyncio.Queue(1)  # the server waits for the reply to each
         self._reads: set[asyncio.Task[None]] = set()

@@ -12,10 +12,10 @@ import time
 from collections.abc import Iterator
 
 from ._process import ServerError
+from ._storage_backend import StorageBackend
 from ._storage_probe import BackendError, Probe, log
 from ._storage_protocol import listening
 from .config import variable
-from .storage import StorageBackend
 
 _FOLDER_BYTES_MAX = 60  # the path of a Unix socket has about 100 in all
 _CLOSE_SECONDS = 30.0  # after that, a backend that hangs is left to its thread

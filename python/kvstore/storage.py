@@ -5,76 +5,24 @@
     check_backend(MyBackend)                     tests it, without a server                 _storage_probe
 
 The first two probe the backend, and then speak docs/storage-protocol.md (_storage_protocol).
-storage_sqlite.py is a complete backend.
+_storage_backend.py has the contract, and storage_sqlite.py is a complete backend.
 """
 
-import abc
 import asyncio
 import concurrent.futures
-import contextlib
 import os
 import signal
 import subprocess
 import tempfile
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 
 from ._process import ServerError, find_binary
+from ._storage_backend import StorageBackend
 from ._storage_probe import CALL_SECONDS, BackendError, Probe
 from ._storage_protocol import listening
 
 __all__ = ["BackendError", "StorageBackend", "check_backend", "serve"]
-
-
-class StorageBackend(abc.ABC):
-    """An ordered key-value store with atomic, durable batches.
-
-    Keys are short ASCII texts that begin with "hyperkv:", and values are the server's own records. They are not the
-    keys and values of clients. All methods run on one event loop. That loop is not the one of the program that has
-    made the object, so connections and locks are made in open(). get and scan are called concurrently, also while a
-    batch is open; whether they see the changes of that batch does not matter.
-
-    An exception fails one request, and its text reaches the client. OSError with ENOSPC says that the store is full.
-    """
-
-    def __init_subclass__(cls) -> None:
-        super().__init_subclass__()
-        if "set" in vars(cls) and "put" not in vars(cls):
-            setattr(cls, "put", vars(cls)["set"])  # noqa: B010
-
-    async def open(self) -> None:  # noqa: B027
-        """Is called before any other method, each time that the backend is served."""
-
-    async def close(self) -> None:  # noqa: B027
-        """Is called last, after the server's last batch."""
-
-    @abc.abstractmethod
-    async def get(self, key: str) -> bytes | None:
-        """Returns the value of a key, or None."""
-
-    @abc.abstractmethod
-    async def put(self, key: str, value: bytes) -> None:
-        """Adds or replaces a key. It is called only inside batch(). A subclass may name it set."""
-
-    @abc.abstractmethod
-    async def delete(self, key: str) -> object:
-        """Removes a key, which may be missing. It is called only inside batch(), and its result is ignored."""
-
-    @abc.abstractmethod
-    async def scan(self, start: str, end: str, limit: int) -> Sequence[tuple[str, bytes]]:
-        """Returns the first limit pairs with start <= key < end, in the order of the keys' bytes."""
-
-    @abc.abstractmethod
-    def batch(self) -> contextlib.AbstractAsyncContextManager[object]:
-        """Returns a transaction around calls of put and delete, which all come from the task that has entered it.
-
-        A normal exit commits, and returns only when the changes would survive a power loss. An exception rolls all
-        changes back. One batch is open at a time, and names each key once.
-        """
-
-    async def disk_bytes(self) -> int | None:
-        """Returns the size of the data, for INFO and storage_max_disk. It is called after each batch."""
-        return None
 
 
 def serve(backend: StorageBackend, path: str | os.PathLike[str], *, mode: int = 0o600) -> None:
