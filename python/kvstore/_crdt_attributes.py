@@ -96,14 +96,6 @@ def set_attribute(value: object, name: str, item: Any) -> None:
         vars(value)[name] = item
 
 
-def remove_attribute(value: object, name: str) -> None:
-    cls: type = type(value)
-    if name in slots(cls):
-        object.__delattr__(value, name)
-    else:
-        del vars(value)[name]
-
-
 def equal(one: object, other: object) -> bool:
     try:
         return (one == other) is True

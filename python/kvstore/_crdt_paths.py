@@ -7,23 +7,20 @@ A path is the steps that lead to the part. A step is the name of an attribute, o
 
 import collections
 import functools
-import itertools
 from collections.abc import Hashable, Iterator, Mapping
 from typing import Any
 
-from ._crdt_attributes import CONTENT, SCALARS, attributes, equal, is_immutable, remove_attribute, set_attribute
+from ._crdt_attributes import CONTENT, SCALARS, attributes, equal, is_immutable, set_attribute
 from ._crdt_value import SHIPPED, CRDTValue, V, attribute_names
 
 Step = str | tuple[Hashable]
 Path = tuple[Step, ...]
 Parts = dict[Path, Any]
-Entries = dict[Path, tuple[Any, tuple[Any, ...]]]  # each with its labels: the keys above it, and the pieces of a tag
 Above = tuple[int, ...]  # the id() of each object that a walk is inside of
 
 ABSENT: Any = object()  # stands for a part that a value lacks
-SEQUENCES = (list, tuple, collections.deque)
+_SEQUENCES = (list, tuple, collections.deque)
 _DEPTH_MAX = 200  # a walk goes no deeper
-_ENTRIES_MAX = 64  # entries() looks at so many differences in one container, and leaves out the rest
 
 
 @functools.lru_cache(maxsize=256)
@@ -39,15 +36,15 @@ def children(item: Any) -> dict[Step, Any]:
         return {name: inner for name, inner in attributes(item).items() if name not in shipped}
     if isinstance(item, dict):
         return {(key,): inner for key, inner in item.items()}
-    return {(index,): inner for index, inner in enumerate(item)} if isinstance(item, SEQUENCES) else {}
+    return {(index,): inner for index, inner in enumerate(item)} if isinstance(item, _SEQUENCES) else {}
 
 
-def ends_walk(item: object, above: Above) -> bool:
+def _ends_walk(item: object, above: Above) -> bool:
     """Reports whether a walk has come to a cycle, such as a reference to a parent that to_dict() leaves out."""
     return id(item) in above or len(above) > _DEPTH_MAX
 
 
-def differing(old: Any, new: Any) -> Iterator[tuple[Step, Any, Any]]:
+def _differing(old: Any, new: Any) -> Iterator[tuple[Step, Any, Any]]:
     """Each child of new that old lacks or has otherwise, as its step, its old value and its new value."""
     if type(old) is type(new) is dict:  # without a step for each equal entry
         for key, item in new.items():
@@ -60,37 +57,29 @@ def differing(old: Any, new: Any) -> Iterator[tuple[Step, Any, Any]]:
             yield step, had.get(step, ABSENT), item
 
 
-def _pieces(item: Any) -> tuple[Any, ...]:
-    return tuple(piece for inner in item for piece in _pieces(inner)) if isinstance(item, tuple) else (item,)
+def changes(old: Any, new: Any) -> Parts:
+    """The scalars and tuples that new has and old has not. A member of a set counts as a key, whose value is None."""
+    found: Parts = {}
 
-
-def entries(old: Any, new: Any, limit: int | None = _ENTRIES_MAX) -> Entries:
-    """The numbers, texts, tuples, keys and members that new has and old has not. A member of a set counts as a key."""
-    found: Entries = {}
-
-    def visit(old: Any, new: Any, path: Path, labels: tuple[Any, ...], above: Above) -> None:
-        if type(new) in (int, float):
-            found[path] = new, (*labels, path[-1]) if isinstance(path[-1], str) else labels
-        elif type(new) in SCALARS:
-            found[path] = new, (*labels, new)
+    def visit(old: Any, new: Any, path: Path, above: Above) -> None:
+        if type(new) in SCALARS:
+            found[path] = new
         elif isinstance(new, set | frozenset) and not isinstance(new, CRDTValue):
-            for member in itertools.islice(new - old if isinstance(old, set | frozenset) else new, limit):
-                found[*path, (member,)] = None, labels + _pieces(member)
-        elif not ends_walk(new, above):
-            if path and (old is ABSENT or type(new) is tuple):
-                tag = tuple(piece for piece in _pieces(new) if type(piece) in SCALARS)
-                found[path] = tag, labels + tag
-            for step, was, item in itertools.islice(differing(old, new), limit):
-                key = () if isinstance(step, str) or type(new) is tuple and type(item) not in (int, float) else _pieces(step[0])
-                visit(was, item, (*path, step), labels + key, (*above, id(new)))
+            for member in new - old if isinstance(old, set | frozenset) else new:
+                found[*path, (member,)] = None
+        elif not _ends_walk(new, above):
+            if type(new) is tuple:
+                found[path] = tuple(item for item in new if type(item) in SCALARS)
+            for step, was, item in _differing(old, new):
+                visit(was, item, (*path, step), (*above, id(new)))
 
-    visit(old, new, (), (), ())
+    visit(old, new, (), ())
     return found
 
 
 def objects(item: Any, path: Path = (), above: Above = ()) -> Iterator[tuple[Path, CRDTValue]]:
     """Each CRDTValue, with those that nested_types allows in it."""
-    if ends_walk(item, above):
+    if _ends_walk(item, above):
         return
     if is_object := type(item) not in (dict, list, tuple) and isinstance(item, CRDTValue):
         yield path, item
@@ -98,8 +87,19 @@ def objects(item: Any, path: Path = (), above: Above = ()) -> Iterator[tuple[Pat
             return
     if is_object or not SCALARS.issuperset(map(type, item.values() if isinstance(item, dict) else item)):
         for step, inner in children(item).items():
-            if type(inner) not in SCALARS and isinstance(inner, (dict, *SEQUENCES, CRDTValue)):
+            if type(inner) not in SCALARS and isinstance(inner, (dict, *_SEQUENCES, CRDTValue)):
                 yield from objects(inner, (*path, step), (*above, id(item)))
+
+
+def node_ids(value: CRDTValue) -> Parts:
+    """The attribute node_id of the value, and of each of the user's CRDTs in it."""
+    found = {(*path, "node_id"): children(holder).get("node_id") for path, holder in objects(value)}
+    return {path: item for path, item in found.items() if item is not None and is_plain(item)}
+
+
+def is_plain(item: object) -> bool:
+    """Reports whether an item is a scalar or a tuple of scalars, as an ID is."""
+    return type(item) in SCALARS or type(item) is tuple and SCALARS.issuperset(map(type, item))
 
 
 def part(item: Any, path: Path) -> Any:
@@ -112,12 +112,12 @@ def part(item: Any, path: Path) -> Any:
         elif isinstance(item, dict):
             item = item.get(step[0], ABSENT)
         else:
-            item = item[step[0]] if isinstance(item, SEQUENCES) and type(step[0]) is int and step[0] < len(item) else ABSENT
+            item = item[step[0]] if isinstance(item, _SEQUENCES) and type(step[0]) is int and step[0] < len(item) else ABSENT
     return item
 
 
 def assign(value: V, parts: Mapping[Path, Any]) -> V:
-    """Sets parts in place. ABSENT removes an attribute or a key. A part whose parent is missing is left out."""
+    """Sets parts in place. A part whose parent is missing is left out."""
     _assigned(value, parts)
     return value
 
@@ -130,18 +130,14 @@ def _assigned(item: Any, parts: Mapping[Path, Any]) -> Any:
         by_step.setdefault(path[0], {})[path[1:]] = new
     for step, inner in by_step.items():
         new = _assigned(old := part(item, (step,)), inner)
+        if new is ABSENT:
+            continue
         if isinstance(step, str):
-            if not isinstance(item, CRDTValue) or step == CONTENT and is_immutable(type(item)):
-                continue
-            if new is not ABSENT:
+            if isinstance(item, CRDTValue) and not (step == CONTENT and is_immutable(type(item))):
                 set_attribute(item, step, new)
-            elif old is not ABSENT:
-                remove_attribute(item, step)
         elif new is old:
             continue
-        elif isinstance(item, dict) and new is ABSENT:
-            del item[step[0]]
-        elif isinstance(item, dict) or isinstance(item, list | collections.deque) and old is not ABSENT and new is not ABSENT:
+        elif isinstance(item, dict) or isinstance(item, list | collections.deque) and old is not ABSENT:
             item[step[0]] = new  # type: ignore[index]
         elif isinstance(item, tuple):
             item = tuple.__new__(type(item), [new if (index,) == step else other for index, other in enumerate(item)])

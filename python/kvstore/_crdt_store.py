@@ -6,7 +6,7 @@ The key is a hash with one field per site. A field has the whole state as its si
 
 A read merges all fields. A write:
 
-1. Reads and merges all fields, and asks INFO for the site_id and the run_id.
+1. Reads all fields, asks INFO for the site_id and the run_id, and merges the other fields into the site's own.
 2. Applies the change.
 3. Replaces the site's field, if that is still the field that was read (compare-and-set). Otherwise the write starts again.
 
@@ -30,11 +30,10 @@ from typing import Any, NamedTuple
 
 import redis
 
-from ._crdt_identity import Site
 from ._crdt_value import SHIPPED, CRDTValue, V, check_class, merged, storable
 from ._crdt_writes import ContentionError as ContentionError
 from ._crdt_writes import CRDTError as CRDTError
-from ._crdt_writes import Merging, note_read, updated
+from ._crdt_writes import Merging, Site, note_read, updated
 from ._steps import Key, Pause, Steps, ttl_millis
 
 ATTEMPTS = 100
@@ -130,7 +129,8 @@ def _merge_fields(key: Key, fields: list[_Field], cls: type[V]) -> V | None:
     return functools.reduce(merged, states) if states else None
 
 
-def _write(key: Key, cls: type[V], next_value: Callable[[V | None, Site], V], millis: int, attempts: int) -> Steps[V]:
+def _write(key: Key, cls: type[V], next_value: Callable[[V | None, Site], V], millis: int, attempts: int) -> Steps[tuple[str, V]]:
+    """Returns the stored result, encoded and decoded."""
     if attempts < 1:
         raise ValueError(f"attempts must be 1 or more, not {attempts}")
     backoff = _BACKOFF_SECONDS_MIN
@@ -145,13 +145,14 @@ def _write(key: Key, cls: type[V], next_value: Callable[[V | None, Site], V], mi
         lineage = next((field.lineage for field in fields if field.site == site), secrets.token_hex(8))
         digest = hashlib.sha256(f"{lineage}:{info['run_id'] if site else ''}".encode()).hexdigest()
         own = [field for field in fields if field.site in (site, 0)]
-        here = Site(site, f"{site}-{digest[:16]}", [field.state for field in fields], [field.state for field in own])
-        state, value = storable(next_value(_merge_fields(key, fields, cls), here))
+        others = [field for field in fields if field.site not in (site, 0)]
+        here = Site(f"{site}-{digest[:16]}", [field.state for field in fields], [field.state for field in others if site])
+        own.sort(key=lambda field: field.site == 0)  # the first field keeps its local state
+        state, value = storable(next_value(_merge_fields(key, own + others, cls), here))
         prefix, content = f"crdt:{site}:", f"json {json.dumps(cls.crdt_name)} {state}"
         name = f"{prefix}{lineage}:{secrets.token_hex(8)}"
         if (yield ("EVAL", _REPLACE, 1, key, prefix, name, content, millis, int(bool(fields)), *(field.name for field in own))):
-            note_read(value, [state])
-            return value
+            return state, value
     raise ContentionError(f"key {key!r} was changed by other clients during each of {attempts} attempts")
 
 
@@ -185,7 +186,9 @@ def crdt_update(
     """
     check_class(cls)
     next_value = functools.partial(updated, cls, change, initial)
-    return (yield from _write(key, cls, next_value, ttl_millis(ttl) or _KEEP_TTL, attempts))
+    state, value = yield from _write(key, cls, next_value, ttl_millis(ttl) or _KEEP_TTL, attempts)
+    note_read(value, [state])
+    return value
 
 
 def set_value(key: Key, value: CRDTValue, ttl: float | None) -> Steps[CRDTValue]:
@@ -197,7 +200,7 @@ def _merge_into(key: Key, value: V, millis: int, attempts: int) -> Steps[V]:
     if not isinstance(value, CRDTValue):
         raise TypeError(f"expected a CRDTValue, not {type(value).__name__}")
     merging = Merging(value)
-    return merging.finish((yield from _write(key, type(value), merging.next_value, millis, attempts)))
+    return merging.finish(*(yield from _write(key, type(value), merging.next_value, millis, attempts)))
 
 
 def shipped_value(key: Key) -> Steps[Any]:

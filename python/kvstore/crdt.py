@@ -11,8 +11,9 @@
     server.crdt_get("record", Highest).score
 
 _crdt_value.py has the base class and its encoding, _crdt_store.py the protocol with the server, _crdt_types.py the
-types, _crdt_factories.py makes types by name, and _crdt_laws.py checks a type. _crdt_attributes.py reads what an instance
-holds, and _crdt_writes.py computes what a write stores. Start with _crdt_value.py.
+types, _crdt_factories.py makes types by name, and _crdt_laws.py checks a type, with the experiments of
+_crdt_probes.py. _crdt_attributes.py and _crdt_paths.py read what an instance holds, and _crdt_writes.py computes what a
+write stores. Start with _crdt_value.py.
 """
 
 from ._crdt_factories import CRDTManager, create_crdt, create_crdt_value

@@ -143,10 +143,10 @@ class Blocking(unittest.TestCase):
                     self.assertEqual(nested.best, {"ann": 70})
                     self.stored(value)
                     value.best = {"bob": 90}
-                    with warned(self, "Derived.best is not stored"):
+                    with warned(self, "Derived.best reaches no other copy"):
                         self.call("set", "k", value)
-                    with warned(self, "Derived.best is not stored"):
-                        self.call("crdt_update", "k", type(value), lambda stored: stored.best.update(bob=90))
+                    updated = self.call("crdt_update", "k", type(value), lambda stored: stored.best.update(bob=90))
+                    self.assertEqual(updated.best, {"ann": 70, "bob": 90})
                     value.best = 1j
                     with warned(self, "Derived.best cannot be stored"):
                         self.stored(value)
@@ -262,12 +262,13 @@ class Blocking(unittest.TestCase):
                 self.stored(cart)
                 self.assertEqual(self.call("crdt_merge", "k", cart).value(), {"tea"})
 
-    def test_a_change_may_set_a_helper_that_merge_drops(self) -> None:
+    def test_a_change_is_stored_as_computed_but_cannot_undo_a_merge(self) -> None:
         highest = derived(Box, merge=lambda self, other: setattr(self, "content", max(self.content, other.content)))
-        self.stored(highest(1))
-        with warned(self, "Derived.lock is not stored"):
-            box = self.call("crdt_update", "k", highest, lambda box: box.__dict__.update(content=2, lock=threading.Lock()))
-        self.assertEqual(vars(box), {"content": 2})
+        self.stored(highest(5))
+        box = self.call("crdt_update", "k", highest, lambda box: box.__dict__.update(content=2, note="kept"))
+        self.assertEqual(vars(box), {"content": 5, "note": "kept"})
+        with self.assertRaisesRegex(TypeError, "Derived.lock contains a lock"):
+            self.call("crdt_update", "k", highest, lambda box: box.__dict__.update(content=6, lock=threading.Lock()))
 
     def test_an_orset_takes_the_items_of_any_iterable(self) -> None:
         for items in bytearray([1, 2]), memoryview(bytes([1, 2])), types.MappingProxyType({1: "a", 2: "b"}):
