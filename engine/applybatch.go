@@ -2,6 +2,7 @@ package engine
 
 import (
 	"cmp"
+	"context"
 	"runtime"
 	"slices"
 	"sync"
@@ -86,7 +87,7 @@ type applyLane struct {
 
 // ApplyBatch has the result of Apply for each unit in order. Unit i ends before changes[ends[i]].
 func (a *Applier) ApplyBatch(changes []Change, ends []int, progress ApplyProgress) {
-	a.e.Shards.AwaitIndexes(a.e.Shards.Shards...)
+	_ = a.e.AwaitWrite(context.Background(), PendingWrite{By: writerReplica, Shards: a.e.Shards.Shards})
 	b := unitBatch{changes, ends, progress}
 	for done := 0; done < len(ends); {
 		if !a.e.Shards.AllowsParallelUnits() {

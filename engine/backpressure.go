@@ -73,7 +73,7 @@ func (in *sessionInput) readAheadBound() (bytes int, bounded bool) {
 	switch {
 	case s.suspended == notSuspended && !s.yielded: // the next command is incomplete
 		return 0, false
-	case s.suspended == waitPause, s.blocked != nil && s.blocked.waiter.Load() != nil, s.cluster.blocksElsewhere(), s.cluster.betweenWaits():
+	case isBlockedByStall(s), s.blocked != nil && s.blocked.waiter.Load() != nil, s.cluster.blocksElsewhere(), s.cluster.betweenWaits():
 		return 0, false
 	case s.info.deputy.Load():
 		// Another node sends one batch at a time, and slows its own clients. It would take a full socket for a broken link.

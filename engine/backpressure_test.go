@@ -172,7 +172,7 @@ func TestWritesWaitForLaggingJournal(t *testing.T) {
 	gone.send("SET", "c", "3")
 	gone.session.Closed(nil)
 	reader.ask("*3\r\n$-1\r\n$-1\r\n$-1\r\n", "MGET", "a", "b", "c")
-	if waiting, held := len(e.journalWait.sessions), e.Shards.ExpiryHeld.Load(); waiting != 2 || held != 1 {
+	if waiting, held := len(e.stalls.sessions[stallJournal.row()]), e.Shards.ExpiryHeld.Load(); waiting != 2 || held != 1 {
 		t.Errorf("%d sessions wait, and expiry is held %d times", waiting, held)
 	}
 	e.SetJournalLagging(false)

@@ -14,5 +14,5 @@ func (r blockRetrier) After(millis int64, f func()) clock.Timer {
 
 // Permitted is false during CLIENT PAUSE, and for a wait that is being ended, as when the server becomes a replica.
 func (r blockRetrier) Permitted() bool {
-	return !r.session.engine.pause.any() && r.session.info.blocking.Load() == r.blocking
+	return !r.session.engine.stalls.holdsLateWrite() && r.session.info.blocking.Load() == r.blocking
 }

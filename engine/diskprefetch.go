@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"context"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -172,7 +173,7 @@ func (p *diskPrefetch) fetch(needs shard.Needs, awaitRoom bool, commands int) {
 	set := s.engine.Shards
 	s.engine.fetchers.run(&s.engine.fetches, s.engine.shutdown, func() {
 		if awaitRoom {
-			set.AwaitRoom()
+			_ = s.engine.AwaitWrite(context.Background(), PendingWrite{By: writerPrefetch})
 		}
 		var lease *shard.Lease
 		var err error
@@ -285,16 +286,13 @@ func (k *keyFinder) findRead(c *Command, args [][]byte) []int {
 	return *k
 }
 
-// Fetch is shard.Set.Fetch for changes that are about to be applied, after AwaitRoom. The lease is nil if none is
+// Fetch is shard.Set.Fetch for changes that are about to be applied, after AwaitWrite. The lease is nil if none is
 // needed. The caller holds no turn.
 func (e *Engine) Fetch(changes []Change) *shard.Lease {
 	if !e.hasBackend() {
 		return nil
 	}
-	// A replica would wait in vain for each command of a batch. Its link pauses behind the batch, where that can be ended.
-	if e.diskRoom.stalled.Load() == nil || !e.appliesReplicationStream() {
-		e.Shards.AwaitRoom()
-	}
+	_ = e.AwaitWrite(context.Background(), PendingWrite{By: writerFetch})
 	var needs shard.Needs
 	var keys keyFinder
 	for _, change := range changes {

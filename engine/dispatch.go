@@ -34,7 +34,7 @@ func (o outcome) reason() waitReason { return waitReason(o - commandWaits) }
 //
 //  1. A single-key command that needs no closer look joins the burst at once. That is the fast path.
 //  2. The command is resolved in the table, and its arity is checked.
-//  3. It waits while CLIENT PAUSE applies to it. A write also waits while the AOF or a search index lags.
+//  3. It waits while a write stall, such as CLIENT PAUSE, applies to it (writestall.go).
 //  4. The gate may refuse it (gate.go).
 //  5. In a cluster it is admitted to its group, redirected or forwarded (admission.go).
 //  6. MULTI queues it, or it runs.
@@ -59,16 +59,8 @@ func (s *Session) dispatch(args [][]byte) (*Command, outcome) {
 	if result := s.cluster.checkLogin(c, args); result != commandProceeds {
 		return c, result
 	}
-	if e.pause.holds(s, c, args) {
-		s.flush()
-		e.pause.enlist(s)
-		return c, waitFor(waitPause)
-	}
-	if e.journalWait.holds(s, c, args) {
-		return c, waitFor(waitJournal)
-	}
-	if e.indexWait.holds(s, c, args) {
-		return c, waitFor(waitIndex)
+	if joinStall(s, c, args) {
+		return c, waitFor(waitStall)
 	}
 	if awaitsQuota(s, c) {
 		return c, waitFor(waitPipeline)
@@ -102,13 +94,8 @@ func (s *Session) dispatch(args [][]byte) (*Command, outcome) {
 
 // takesFastPath reports whether a command needs nothing of dispatch but its last step. c is nil for an unknown command.
 func (s *Session) takesFastPath(c *Command) bool {
-	return c != nil && c.plain && s.activeRules(c.rules.fastPath) == 0 && !s.engine.mayHoldWrite(c) &&
-		s.multi == nil && s.reply == replyOn && s.tracking.caching == cachingAsUsual && !s.engine.pause.any() && !s.engine.Monitors.any()
-}
-
-// mayHoldWrite reports whether a single-key command may have to wait for the AOF or for an index.
-func (e *Engine) mayHoldWrite(c *Command) bool {
-	return c.Is(Write) && (e.journalWait.lagging.Load() || e.Shards.HasIndexBacklog())
+	return c != nil && c.plain && s.activeRules(c.rules.fastPath) == 0 && s.engine.stalls.active()&c.rules.stalls == 0 &&
+		s.multi == nil && s.reply == replyOn && s.tracking.caching == cachingAsUsual && !s.engine.Monitors.any()
 }
 
 // isPlain reports whether the command has one key, always or as a rule, and then runs in a burst whatever its arguments are.

@@ -133,6 +133,7 @@
 //	multi.go      MULTI, EXEC and WATCH; the watches are in shard/watch.go
 //	wait.go       WAIT and WAITAOF
 //	block.go      blocking commands; the waiters are in shard/waiter.go
+//	writestall.go every cause for which writes wait, and which writers it holds
 //	pause.go      CLIENT PAUSE; monitor.go: MONITOR; slowlog.go: the slow log
 //	measure.go    the sizes of commands, for COMMANDLOG, HOTKEYS and CLUSTER SLOT-STATS
 //	keytally.go   hot keys, which are heard as a monitor hears commands

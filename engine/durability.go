@@ -2,6 +2,7 @@ package engine
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"runtime"
@@ -40,6 +41,8 @@ type Durability struct {
 	StagingBytes func() int64
 	// Waited, unless it is nil, is how long writes have been waiting for the AOF, 0 if none waits.
 	Waited func() time.Duration
+	// AwaitReplicaRoom, unless it is nil, returns when a replica may apply more of its primary's writes, or when ctx ends.
+	AwaitReplicaRoom func(ctx context.Context, appliedBytes int) error
 }
 
 // A SnapshotReason says for whom a snapshot is taken.
@@ -97,7 +100,7 @@ func (e *Engine) Durability() *Durability { return e.durability.Load() }
 func (e *Engine) DurabilityState() (state DurabilityState, ok bool) {
 	if d := e.durability.Load(); d != nil {
 		state = d.State()
-		state.Delayed += e.journalWait.delayed.Load()
+		state.Delayed += e.stalls.delays(stallJournal)
 		return state, true
 	}
 	return state, false

@@ -61,20 +61,19 @@ type Engine struct {
 	started time.Time
 	runID   string
 
-	_           cpu.CacheLinePad
-	clients     registry // which all loops write
-	_           cpu.CacheLinePad
-	pause       pause
-	journalWait journalWait
-	indexWait   indexWait
-	Slowlog     Slowlog
-	Monitors    monitors
-	Accounts    *Accounts
-	Refusals    Refusals
-	limits      limits
-	eviction    eviction
-	tenants     tenants
-	sampler     sampler
+	_        cpu.CacheLinePad
+	clients  registry // which all loops write
+	_        cpu.CacheLinePad
+	pause    pause
+	stalls   writeStalls
+	Slowlog  Slowlog
+	Monitors monitors
+	Accounts *Accounts
+	Refusals Refusals
+	limits   limits
+	eviction eviction
+	tenants  tenants
+	sampler  sampler
 
 	// LargeRequests and LargeReplies are the logs of COMMANDLOG beside the Slowlog.
 	LargeRequests, LargeReplies Slowlog
@@ -260,7 +259,7 @@ func New(o Options) (*Engine, error) {
 		EventClasses: e.events.classes,
 		Hooks: shard.Hooks{
 			Effects: o.Effects, Slow: e.slow, Measured: e.measured, Read: e.remember, Event: e.events.happened, FieldEvent: e.events.fieldsChanged,
-			OtherBytes: e.otherBytes, IndexCaughtUp: e.indexWait.release,
+			OtherBytes: e.otherBytes, IndexBacklog: e.indexBacklogChanged,
 			WithinAllowance: clientWithinAllowance, PendingBytes: e.clients.pendingBytes.Load, MayEvict: e.mayEvict, Writes: table.Writes, Scattered: e.scattered,
 		},
 	})

@@ -143,6 +143,8 @@ type commandRules struct {
 	client, script, writingScript ruleSet
 	// fastPath are the rules of a client that keep the command from the fast path while they are active.
 	fastPath ruleSet
+	// stalls are the causes of a write stall that may hold the command of a client.
+	stalls stallSet
 }
 
 func rulesOf(c *Command) commandRules {
@@ -150,7 +152,7 @@ func rulesOf(c *Command) commandRules {
 	if c.aborts { // whatever may be queued
 		rules.client = rulesFor(byClient, (&multi{flags: ^Flags(0)}).execFlags(c))
 	}
-	rules.fastPath = rules.client
+	rules.fastPath, rules.stalls = rules.client, stallsOf(c)
 	for i := range gateRules {
 		if gateRules[i].repeatedOnShard {
 			rules.fastPath &^= gateRules[i].rule
@@ -308,7 +310,7 @@ func (e *Engine) RefusesChange() (paused bool, err error) {
 	if err := a.firstRefusal(rules & ruleStorage); err != nil { // no pause is waited out for a disk that fails
 		return false, err
 	}
-	return e.pause.any(), a.firstRefusal(rules &^ ruleStorage)
+	return e.stalls.holdsLateWrite(), a.firstRefusal(rules &^ ruleStorage)
 }
 
 const errNoMulti resp.Error = "ERR Command not allowed inside a transaction"

@@ -25,7 +25,7 @@ func (s *Session) closeIfAnswered() {
 	case s.cluster.endWithdrawnWait():
 	case s.blocked.waitsForOthers() && !s.blocked.cancel(): // an element that was popped must reach the client
 		time.AfterFunc(unblockRetry, func() { s.post(s.closeIfAnswered) })
-	case s.blocked.waitsForOthers(), s.cluster.blocksElsewhere(), s.cluster.betweenWaits(), s.suspended == waitPause && s.pipeline.empty():
+	case s.blocked.waitsForOthers(), s.cluster.blocksElsewhere(), s.cluster.betweenWaits(), isBlockedByStall(s) && s.pipeline.empty():
 		s.cancelWait()
 		s.close()
 	case s.suspended == notSuspended && s.pipeline.empty() && !s.yielded:

@@ -55,7 +55,7 @@ func (e *Engine) WriteMetrics(w io.Writer) {
 	m.errors(stats.Errors)
 	m.databases(stats.Databases)
 	m.tenants(e.Tenants())
-	m.search(indexes.Of(e.Shards), e.indexWait.delayed.Load())
+	m.search(indexes.Of(e.Shards), e.stalls.delays(stallIndex))
 	m.single("hyperkv_memory_max_bytes", "gauge", "The limit on memory, 0 for none.", float64(e.limits.maxMemory.Load()))
 	m.single("hyperkv_slowlog_length", "gauge", "Entries in the slow log.", float64(e.Slowlog.Len()))
 	m.keeping(e, &stats)

@@ -8,7 +8,7 @@ import (
 	"hyperkv/internal/clock"
 )
 
-// pause is CLIENT PAUSE: commands wait until it ends. Safe for concurrent use.
+// pause is CLIENT PAUSE: commands wait until it ends (writestall.go). Safe for concurrent use.
 type pause struct {
 	state atomic.Uint32 // pauseNone, pauseWrite, pauseAll
 	// sparesForwarded lets the commands pass that nodes forward: see FinishCommands.
@@ -19,8 +19,6 @@ type pause struct {
 	// pinned keeps commands that may write waiting for as long as it is set, whatever
 	// becomes of the pause otherwise.
 	pinned bool
-	// waiting are the sessions that meet the pause; guarded by mu.
-	waiting map[*Session]struct{}
 }
 
 const (
@@ -31,8 +29,9 @@ const (
 
 func (p *pause) any() bool { return p.state.Load() != pauseNone }
 
-// holds says whether a command has to wait for the pause to end.
-func (p *pause) holds(s *Session, c *Command, args [][]byte) bool {
+// pauseHolds says whether a command has to wait for the pause to end.
+func pauseHolds(s *Session, c *Command, args [][]byte) bool {
+	p := &s.engine.pause
 	switch p.state.Load() {
 	case pauseNone:
 		return false
@@ -55,32 +54,6 @@ func (c *Command) mayChange(e *Engine, args [][]byte) bool {
 	return c.Flags&(Write|MayReplicate) != 0 && (c.OnlyReads == nil || !c.OnlyReads(e, args))
 }
 
-// enlist notes a session that waits for the end of the pause.
-func (p *pause) enlist(s *Session) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.waiting == nil {
-		p.waiting = make(map[*Session]struct{})
-	}
-	p.waiting[s] = struct{}{}
-	s.setFlag(flagBlocked, true)
-	s.engine.clients.blocked.Add(1)
-	if p.state.Load() == pauseNone {
-		// It ended a moment ago, before the session was on the list.
-		go p.release(s.engine)
-	}
-}
-
-// withdraw undoes enlist, for a session whose client is gone.
-func (p *pause) withdraw(s *Session) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if _, waits := p.waiting[s]; waits {
-		delete(p.waiting, s)
-		s.engine.clients.blocked.Add(-1)
-	}
-}
-
 // Pause makes commands wait, all of them or those that may write. A pause that
 // is under way is only ever extended and made stricter.
 func (e *Engine) Pause(d time.Duration, all bool) {
@@ -99,9 +72,8 @@ func (e *Engine) Pause(d time.Duration, all bool) {
 	if p.timer != nil {
 		p.timer.Stop()
 	}
-	if p.state.Swap(state) == pauseNone {
-		e.Shards.ExpiryHeld.Add(1)
-	}
+	p.state.Store(state)
+	e.setStall(stallPause, true)
 	p.timer = e.clock.AfterFunc(p.until.Sub(now), func() { e.unpause(false) })
 	e.Shards.FinishChains() // their commands have passed the gate
 }
@@ -124,13 +96,12 @@ func (e *Engine) unpause(force bool) {
 		p.state.Store(pauseWrite)
 		p.until = time.Time{}
 		p.mu.Unlock()
-		p.release(e) // those that only read go on, the others come back
+		e.wakeStalled(stallPause) // those that only read go on, the others come back
 		return
 	}
 	p.state.Store(pauseNone)
-	e.Shards.ExpiryHeld.Add(-1)
+	e.setStall(stallPause, false)
 	p.mu.Unlock()
-	p.release(e)
 }
 
 // PinPause makes commands that may write wait until it is called again, whatever
@@ -146,7 +117,7 @@ func (e *Engine) PinPause(on bool) {
 	if on {
 		if p.state.CompareAndSwap(pauseNone, pauseWrite) {
 			p.until = time.Time{}
-			e.Shards.ExpiryHeld.Add(1)
+			e.setStall(stallPause, true)
 		}
 		p.mu.Unlock()
 		e.Shards.FinishChains()
@@ -154,23 +125,6 @@ func (e *Engine) PinPause(on bool) {
 	}
 	p.mu.Unlock()
 	e.unpause(false)
-}
-
-// release lets the sessions go on that met the pause.
-func (p *pause) release(e *Engine) {
-	p.mu.Lock()
-	waiting := p.waiting
-	p.waiting = nil
-	p.mu.Unlock()
-	for s := range waiting {
-		e.clients.blocked.Add(-1)
-		s.post(func() {
-			s.setFlag(flagBlocked, false)
-			if s.suspended == waitPause && !s.closed {
-				s.resume()
-			}
-		})
-	}
 }
 
 // PauseReason says why clients are paused, in the words of Valkey's INFO.

@@ -22,7 +22,7 @@ func TestWaitingCommandIsKeptParsed(t *testing.T) {
 	p.expect("$-1\r\n")
 
 	in := &p.session.input
-	if p.session.suspended != waitPause || len(in.parsed) != 1 || string(in.buffer) != behind {
+	if p.session.suspended != waitStall || len(in.parsed) != 1 || string(in.buffer) != behind {
 		t.Fatalf("suspended for %d, with %d parsed commands and %q", p.session.suspended, len(in.parsed), in.buffer)
 	}
 	if shown, want := p.session.Info().InputBytes, int64(len(waits)+len(behind)); shown != want {

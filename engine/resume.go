@@ -121,10 +121,8 @@ func (cs *clusterSession) dispatchResumed(c *Command, args [][]byte) outcome {
 	if result := cs.checkLogin(c, args); result != commandProceeds {
 		return result
 	}
-	if cs.engine.pause.holds(s, c, args) {
-		s.flush()
-		cs.engine.pause.enlist(s)
-		return waitFor(waitPause)
+	if joinStall(s, c, args) {
+		return waitFor(waitStall)
 	}
 	s.info.command.Store(c)
 	result := cs.admitCommand(c, args)
@@ -167,10 +165,10 @@ func (r *resumption) interrupt(err error) {
 		cs.forward.job.Errands[0].Wait.Withdrawn.Store(true)
 	case cs.resumed == r && r.timedOut != nil:
 		r.interrupted, r.err = true, err
-		if s.suspended == waitPause {
-			s.engine.pause.withdraw(s)
+		if s.suspended == waitStall {
+			leaveStall(s)
 		}
-		if s.suspended == waitPause || s.suspended == waitCluster {
+		if s.suspended == waitStall || s.suspended == waitCluster {
 			s.resume()
 		}
 	}

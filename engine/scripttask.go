@@ -17,7 +17,7 @@ import (
 //
 // The task only peeks at the scripts behind the first. Those that it does not come to stay in the reader, and begin another
 // task. If the shards are busy, the whole task waits for them. Its replies then leave together, so it stops when they are
-// long, or when it has stored much, and requeues its other scripts.
+// long, when it has stored much, or when a write stall begins, and requeues its other scripts.
 type scriptTask struct {
 	longTask
 	scripts []scriptCall
@@ -34,6 +34,8 @@ type scriptTask struct {
 	// grownBytes is what its scripts have added to the dataset, if that counts: see growth.go.
 	grownBytes int64
 	keep       func() // what is needed for longer
+	// stalls are the causes that were active before its scripts were admitted. Another cause ends the series.
+	stalls stallSet
 }
 
 // scriptCall is one script of a task.
@@ -66,6 +68,7 @@ func (l *Loop) runScripts(s *Session, c *Command, args [][]byte) {
 	}
 	t.script.seeksSlot = l.engine.shardsAreGroups() && s.cluster.currentTenure() == nil
 	s.cluster.forgetScriptSlot()
+	t.stalls = l.engine.stalls.active()
 	if s.reply == replyOn && s.unlimited() && !s.isTenant() && s.subscriber == nil && !s.tracking.on() && !l.engine.Monitors.any() {
 		for len(t.scripts) < seriesMax && s.disk.covers(len(t.scripts)+1) && t.addNext(s) {
 		}
@@ -86,7 +89,7 @@ func (t *scriptTask) addNext(s *Session) (added bool) {
 		return false
 	}
 	c, err := s.engine.Table.Resolve(next.args)
-	return err == nil && c.Script != nil && !s.engine.pause.holds(s, c, next.args) && s.gate(c, next.args) == nil &&
+	return err == nil && c.Script != nil && stallOf(s, c, next.args) == 0 && s.gate(c, next.args) == nil &&
 		s.cluster.admitsNextScript(c, next.args) && t.add(s, c, next) == nil
 }
 
@@ -216,11 +219,11 @@ func (t *scriptTask) perform(*longTask) {
 			}
 		}
 		t.next++
-		grewMuch := t.grownBytes > s.engine.Shards.UncheckedBytesMax()
+		mayStall := t.grownBytes > s.engine.Shards.UncheckedBytesMax() || s.engine.stalls.active()&^t.stalls != 0
 		switch {
-		case t.open.Load() == 1 && !t.away && !t.call.Overtaken() && t.at.Since(t.began) <= seriesShare && len(w.Buf) <= seriesBytes && !grewMuch:
+		case t.open.Load() == 1 && !t.away && !t.call.Overtaken() && t.at.Since(t.began) <= seriesShare && len(w.Buf) <= seriesBytes && !mayStall:
 		case t.sentOn:
-			t.again, stops = t.next < len(t.scripts) && len(w.Buf) <= outputBurstBytes && !grewMuch, true
+			t.again, stops = t.next < len(t.scripts) && len(w.Buf) <= outputBurstBytes && !mayStall, true
 		default:
 			t.cut(t.next)
 		}

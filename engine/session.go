@@ -53,6 +53,7 @@ type Session struct {
 
 	// suspended is why the session runs no commands at present. Only suspend.go changes it.
 	suspended  waitReason
+	stalledBy  stallSet    // the cause of waitStall
 	yielded    bool        // the loop will continue the input by itself
 	collected  bool        // the session has input in the loop's round
 	inputEnded atomic.Bool // see InputEnded and MayBeGone

@@ -28,9 +28,9 @@ const (
 	// replyWriter.drained, which resumes the session, when no more than outputResumeBytes are left.
 	waitOutput
 
-	// waitPause: CLIENT PAUSE applies to the next command. The session is listed in pause.waiting, and pause.release
-	// resumes it when the pause ends or changes.
-	waitPause
+	// waitStall: a write stall, such as CLIENT PAUSE, applies to the next command. The session is listed in writeStalls.sessions,
+	// and Engine.wakeStalled resumes it when the cause ends or changes.
+	waitStall
 
 	// waitBlockedCommand: a command that has begun waits for keys, for replicas, or for work on another goroutine. Unlike the
 	// other waits, this one lets messages to a subscriber overtake the reply. When the reply is there, blocking.end
@@ -45,14 +45,6 @@ const (
 	// waitDisk: values that the next commands need are being read from the storage backend, or room is being made for
 	// them. diskPrefetch.fetched resumes the session. So does Session.refuseWaiting, when a script has made the server BUSY.
 	waitDisk
-
-	// waitJournal: the next command may write, and the AOF lags behind its disk. The session is listed in journalWait.sessions,
-	// and Engine.SetJournalLagging resumes it.
-	waitJournal
-
-	// waitIndex: the next command may write a key of a search index whose backlog is long. The session is listed in
-	// indexWait.sessions, and indexWait.release resumes it.
-	waitIndex
 )
 
 // suspend stops the session from running further commands. A session that is already suspended waits for the new reason
@@ -113,13 +105,7 @@ func (s *Session) cancelWait() {
 	}
 	s.cluster.cancelBlockedForward()
 	s.cluster.forgetResumed()
-	if s.suspended == waitPause {
-		s.engine.pause.withdraw(s)
-	}
-	if s.suspended == waitJournal {
-		s.engine.journalWait.withdraw(s)
-	}
-	if s.suspended == waitIndex {
-		s.engine.indexWait.withdraw(s)
+	if s.suspended == waitStall {
+		leaveStall(s)
 	}
 }

@@ -2,7 +2,6 @@ package shard
 
 import (
 	"sync/atomic"
-	"time"
 
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
@@ -77,8 +76,13 @@ func (s *Shard) NoteIndexBacklog(isLong bool) {
 		change = 1
 	}
 	s.indexing.longBacklogs.Add(change)
-	if s.set.indexBacklogs.Add(change); !isLong && s.set.hooks.IndexCaughtUp != nil {
-		s.set.hooks.IndexCaughtUp()
+	s.set.indexBacklogs.Add(change)
+	s.set.tellIndexBacklog(!isLong)
+}
+
+func (set *Set) tellIndexBacklog(hasEased bool) {
+	if set.hooks.IndexBacklog != nil {
+		set.hooks.IndexBacklog(hasEased)
 	}
 }
 
@@ -101,23 +105,8 @@ func (s *Shard) IndexLoads() int64 { return s.indexing.loads.Load() }
 // HasIndexBacklog reports whether writers may have to wait for an index. Safe for concurrent use.
 func (set *Set) HasIndexBacklog() bool { return set.indexBacklogs.Load() > 0 }
 
-// A writer without a session looks at the indexes every indexPoll. It waits for indexPatience at most, since it may have a peer
-// to answer.
-const indexPoll, indexPatience = 200 * time.Microsecond, 250 * time.Millisecond
-
-// AwaitIndexes lets the indexes of some shards catch up with a writer that has no session, such as a replica's link. The caller
-// holds no turn.
-func (set *Set) AwaitIndexes(shards ...*Shard) {
-	if !set.HasIndexBacklog() {
-		return
-	}
-	end := clock.Monotonic() + int64(indexPatience)
-	for _, s := range shards {
-		for s.indexing.longBacklogs.Load() > 0 && clock.Monotonic() < end {
-			time.Sleep(indexPoll)
-		}
-	}
-}
+// HasLongBacklog reports whether writers wait for an index of this shard. Safe for concurrent use.
+func (s *Shard) HasLongBacklog() bool { return s.indexing.longBacklogs.Load() > 0 }
 
 // post runs a slice now if one is wanted, or leaves it in the mailbox of a busy shard. Called by the keeper.
 func (x *indexing) post(s *Shard) {

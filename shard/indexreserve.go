@@ -13,11 +13,13 @@ func (s *Shard) ExpectIndexBytes(change int64) {
 	switch after := set.expectedIndexBytes.Add(change); {
 	case after == change:
 		set.indexBacklogs.Add(1)
+		set.tellIndexBacklog(false)
 	case after == 0:
 		set.indexBacklogs.Add(-1)
+		set.tellIndexBacklog(false)
 	}
-	if change < 0 && !set.IndexesNeedTheRoom() && set.hooks.IndexCaughtUp != nil {
-		set.hooks.IndexCaughtUp()
+	if change < 0 && !set.IndexesNeedTheRoom() {
+		set.tellIndexBacklog(true)
 	}
 }
 

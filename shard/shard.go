@@ -108,8 +108,9 @@ type Hooks struct {
 	Slow func(c *Call, nanos int64)
 	// Measured receives a command for which Set.Measures is true.
 	Measured func(c *Call, nanos int64, replyBytes int)
-	// IndexCaughtUp is called when the backlog of an index is no longer long: see Shard.NoteIndexBacklog.
-	IndexCaughtUp func()
+	// IndexBacklog is called when HasIndexBacklog may have changed. hasEased says that fewer writes may have to wait, as when the
+	// backlog of one index is no longer long: see Shard.NoteIndexBacklog.
+	IndexBacklog func(hasEased bool)
 	// Writes says whether the command with that identifier is a write.
 	Writes func(command int) bool
 	// Scattered says whether a node sends the command with that identifier to each group, and counts it itself.

@@ -59,7 +59,7 @@ type Data struct {
 	// onDisk says that a start would have found the dataset when unchanged was last set: see diskHasAll.
 	onDisk, unchanged atomic.Bool
 	// streamWaits says that a replica waits for its failed journal to be given up, and appliedBytes is how much it has applied
-	// since its backend has failed: see AwaitRoom.
+	// since its backend has failed: see awaitReplicaRoom.
 	streamWaits  atomic.Bool
 	appliedBytes int
 
@@ -212,7 +212,7 @@ func (d *Data) Start(ctx context.Context) error {
 	})
 	e.SetDurability(engine.Durability{State: d.state, Snapshot: d.saver.request, Reload: d.reload, Sync: d.sync, Synced: d.synced,
 		Logged: d.needsNoSnapshot, StagingBytes: d.stagingBytes, CancelSave: d.saver.cancelSave, Commit: d.commitJob,
-		Waited: d.waited, FreeBytes: d.freeBytes})
+		Waited: d.waited, FreeBytes: d.freeBytes, AwaitReplicaRoom: d.awaitReplicaRoom})
 	d.review() // before any client writes: the AOF may have nearly filled the disk already
 	go d.watch()
 	return nil

@@ -349,11 +349,11 @@ func (s *saver) makeRoom() error {
 	return s.dropAllBefore(&all[0])
 }
 
-// AwaitRoom returns when a replica may apply more of its primary's writes, or when ctx ends. It bounds the memory of what has
+// awaitReplicaRoom returns when a replica may apply more of its primary's writes, or when ctx ends. It bounds the memory of what has
 // not reached the disk: a slow journal and a failed backend pause the replica, and a failed journal is given up.
 // The replica also pauses while the journal has spent its budget.
 // One goroutine at a time calls it, with the bytes that it has applied since the last call.
-func (d *Data) AwaitRoom(ctx context.Context, appliedBytes int) error {
+func (d *Data) awaitReplicaRoom(ctx context.Context, appliedBytes int) error {
 	if d.appliedBytes += appliedBytes; d.backend.Failed() == nil {
 		d.appliedBytes = 0
 	}

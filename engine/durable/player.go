@@ -105,7 +105,7 @@ func (p *player) playRun(changes []engine.Change, begin int, ends []int, steps [
 			return err
 		}
 		if begin = end; p.engine.Shards.MayExceedLimit() {
-			p.engine.Shards.AwaitRoom()
+			p.engine.AwaitLoad()
 		}
 	}
 	return nil
@@ -120,7 +120,7 @@ func (p *player) playUnit(unit []engine.Change, shared, holdsCursor bool) error 
 		case holdsCursor:
 			shards.MakeRoom()
 		default:
-			shards.AwaitRoom()
+			p.engine.AwaitLoad()
 		}
 		if err := p.replay(c.Database, c.Args, shared); err != nil {
 			return err

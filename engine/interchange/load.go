@@ -48,7 +48,7 @@ func Load(ctx context.Context, e *engine.Engine, f *rdb.File, o LoadOptions) (Lo
 	for _, s := range e.Shards.Shards {
 		w := newLoader(s, &l.o)
 		l.loaders = append(l.loaders, w)
-		wg.Go(func() { w.run(stop) })
+		wg.Go(func() { w.run(e, stop) })
 	}
 	err := l.read(ctx, f)
 	if err != nil {
@@ -256,13 +256,13 @@ func (w *loader) sendWithFile(ctx context.Context, f *rdb.File) error {
 }
 
 // run loads batches until there are no more. After an error it only takes them.
-func (w *loader) run(stop func(error)) {
+func (w *loader) run(e *engine.Engine, stop func(error)) {
 	failed := false
 	for b := range w.full {
 		if !failed {
 			err := w.inspect(b)
 			if err == nil {
-				w.shard.Set().AwaitRoom()
+				e.AwaitLoad()
 				w.shard.Do(func() { err = w.load(b) })
 			}
 			if err == nil && w.inSteps(b, len(b.items)-1) {

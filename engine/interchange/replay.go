@@ -158,7 +158,7 @@ func (p *player) Command(c *aof.Command) error {
 		return fmt.Errorf("%.64q is in database %d, and there are %d (databases)", c.Args[0], c.Database, databases)
 	}
 	if shards := p.e.Shards; shards.Backend() != nil && shards.MayExceedLimit() {
-		shards.AwaitRoom()
+		p.e.AwaitLoad()
 	}
 	p.sum.Commands++
 	if name := indexes.CommandName(c.Args[0]); indexes.IsCommand(name) && !indexes.IsDrop(name) {

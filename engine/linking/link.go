@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hyperkv/cluster/sitelink"
+	"hyperkv/engine"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/clock"
 )
@@ -234,9 +235,6 @@ func (l *link) pace(frameBytes int) (err error) {
 	return err
 }
 
-// One wait for the indexes is short, and stands for a usual frame. A step of a large load has many times as many documents.
-const indexedBytes, indexWaitsMax = 32 << 10, 12
-
 func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
 	d := l.desk
 	err := in.Check(frame)
@@ -247,11 +245,10 @@ func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
 		return err
 	}
 	set := d.shard.Set()
-	d.site.engine.AwaitJournal(l.reach)
-	for range 1 + min(len(frame)/indexedBytes, indexWaitsMax) {
-		set.AwaitIndexes(d.shard)
+	write := engine.PendingWrite{By: engine.WriterSite, Shards: set.Shards[d.shard.Index:][:1], Bytes: len(frame)}
+	if err := d.site.engine.AwaitWrite(l.reach, write); err != nil {
+		return err
 	}
-	set.AwaitRoom()
 	if in.NeedsOwn() {
 		if ended := d.do(func(*merging.Book) { in.AddOwnNeeds() }); ended != nil {
 			return ended

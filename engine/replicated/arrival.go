@@ -71,8 +71,9 @@ func (s *state) write(l *lead, changes []engine.Change) error {
 	}
 	applier := s.engine.NewApplier()
 	for some := range slices.Chunk(changes, parcelKeys) {
-		s.engine.Shards.AwaitIndexes(s.shards...)
-		s.engine.Shards.AwaitRoom()
+		if err := s.engine.AwaitWrite(s.ctx, engine.PendingWrite{By: engine.WriterSlotMove, Shards: s.shards}); err != nil {
+			return err
+		}
 		if err := s.asLeader(l, func(c *shard.Call) error { return applier.Repeat(c, some) }); err != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ func (s *state) addedBytes(changes []engine.Change) int64 {
 
 // applyChanges applies a batch of originEffects or originIntake.
 func (s *state) applyChanges(changes []engine.Change, b *group.Batch) error {
-	s.awaitIndexes()
+	s.awaitStalls()
 	budget := s.batchBudget()
 	if budget == 0 {
 		return s.applyWhole(changes, b)
@@ -64,15 +64,14 @@ func (s *state) applyChanges(changes []engine.Change, b *group.Batch) error {
 	return s.applyInRuns(changes, runs, b)
 }
 
-// awaitIndexes paces a follower. A copy that catches up serves no query, and is wanted back soon.
-func (s *state) awaitIndexes() {
-	switch set := s.engine.Shards; {
-	case !set.HasIndexBacklog():
-	case s.fresh(0):
-		set.AwaitIndexes(s.shards...)
-	default:
+// awaitStalls paces a follower. A copy that catches up serves no query and is wanted back soon, so it waits for no index.
+func (s *state) awaitStalls() {
+	write := engine.PendingWrite{By: engine.WriterFollower, Shards: s.shards}
+	if set := s.engine.Shards; set.HasIndexBacklog() && !s.fresh(0) {
 		set.ExcuseIndexBacklogs(s.shards...)
+		write.Shards = nil
 	}
+	_ = s.engine.AwaitWrite(s.ctx, write) // a committed batch is applied also while the node stops
 }
 
 func (s *state) applyWhole(changes []engine.Change, b *group.Batch) error {

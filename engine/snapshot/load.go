@@ -49,7 +49,7 @@ func (l *Loader) Expect(keys int) { l.expected = keys }
 // Load loads a block of so many keys. After an error some of it may be there. A *BlockError
 // says that it is not a block that was taken.
 func (l *Loader) Load(block []byte, keys int) (err error) {
-	l.e.Shards.AwaitRoom()
+	l.e.AwaitLoad()
 	defer l.excuseIndexBacklogs()
 	there := 0
 	if l.owner != nil {
@@ -126,7 +126,7 @@ func (l *Loader) excuseIndexBacklogs() {
 // LoadFrom is Load for a block of so many bytes that is not in memory. It reads under the turn, so the block should be in a file.
 func (l *Loader) LoadFrom(ctx context.Context, block io.Reader, bytes int64, keys int) error {
 	defer l.excuseIndexBacklogs()
-	if l.e.Shards.AwaitRoom(); !shard.AffordsBytes(2 * int(bytes)) {
+	if l.e.AwaitLoad(); !shard.AffordsBytes(2 * int(bytes)) {
 		return resp.ErrNoMemory
 	}
 	there, err := each(l.body(rdb.NewBodyReader(cancellable{ctx, block})), func(body *rdb.Body, key *rdb.Key) (err error) {

@@ -152,10 +152,7 @@ func (h replicationHost) NoteMark(cluster string, millis int64, users []byte) {
 
 // AwaitRoom implements replication.DiskHost.
 func (h replicationHost) AwaitRoom(ctx context.Context, appliedBytes int) error {
-	if h.r.data == nil {
-		return nil
-	}
-	return h.r.data.AwaitRoom(ctx, appliedBytes)
+	return h.r.engine.AwaitWrite(ctx, engine.PendingWrite{By: engine.WriterReplicaLink, Bytes: appliedBytes})
 }
 
 // DiskFails implements replication.DiskHost.
