@@ -92,7 +92,6 @@ nav:
           - Building: reference/building.md
           - Image and chart: reference/containers.md
           - Import and export: reference/migration.md
-          - Earlier releases: reference/earlier-releases.md
       - One server:
           - AOF and snapshots: reference/durability.md
           - Data directory: reference/data-directory.md
