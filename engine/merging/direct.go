@@ -10,15 +10,23 @@ import (
 
 // mergeChange joins a key of a message with changes.
 func (k *key) mergeChange(in *keyMessage, x *meeting) {
-	if k.neverDirect || x.isDivided() || !k.applyDirectly(in, x) {
+	if k.neverDirect || in.all || x.isDivided() || !k.applyDirectly(in, x) {
 		k.merge(in, *x)
 	}
+}
+
+// takeNewKey applies a plain SET of a whole partition, if this site has nothing of the key.
+func (k *key) takeNewKey(in *keyMessage, x *meeting) bool {
+	if k.neverDirect || x.healing || x.isDivided() || !in.isPlainSet() || k.shallowEntry().Exists() {
+		return false
+	}
+	return !k.ledgerEntry(headsTable).Exists() && !k.ledgerEntry(membersTable).Exists() && k.applyDirectly(in, x)
 }
 
 // isPlainSet reports whether the message has one write of a string, with that write's deadline or lack of one, and nothing else.
 func (m *keyMessage) isPlainSet() bool {
 	text, deadline := m.head.Text.Writes, m.head.Deadline.Writes
-	return !m.all && len(m.members)+len(m.head.Clears)+len(m.head.Text.Runs) == 0 && len(text) == 1 && len(deadline) == 1 &&
+	return len(m.members)+len(m.head.Clears)+len(m.head.Text.Runs) == 0 && len(text) == 1 && len(deadline) == 1 &&
 		text[0].State == ledger.Holds && text[0].Deadline == 0 &&
 		deadline[0].State == ledger.Holds && deadline[0].Dot == text[0].Dot && len(deadline[0].Value) == 0
 }

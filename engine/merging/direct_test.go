@@ -44,6 +44,8 @@ func TestDirectApplyEqualsMerge(t *testing.T) {
 					w.pass(time.Duration(w.random.IntN(20)) * ms)
 				case n < 11:
 					w.anySite().expire()
+				case n < 12 && w.random.IntN(4) == 0: // which then takes whole partitions
+					w.anySite().restoreTo(0)
 				default:
 					w.weather()
 				}

@@ -46,8 +46,9 @@ type key struct {
 	headLoaded bool
 	// packedHead is the head as it lies in its pack, nil if it does not.
 	packedHead []byte
-	// piece limits notedNames and shownNames.
-	piece piece
+	// piece limits notedNames and shownNames, which also leave out the divisible members before joinedTo.
+	piece    piece
+	joinedTo string
 	// rest is what the piece that is being merged says of the whole collection.
 	rest datedForm
 	// recorded is what a command has done to the key, nil unless that is being recorded.
@@ -344,10 +345,14 @@ func (k *key) eachNoted(visit func(name []byte)) {
 	}
 }
 
+func (k *key) lists(member []byte) bool {
+	return k.piece.has(member) && (string(member) >= k.joinedTo || !isDivisible(member))
+}
+
 // notedNames appends those names.
 func (k *key) notedNames(names [][]byte) [][]byte {
 	k.eachNoted(func(name []byte) {
-		if k.piece.has(name) {
+		if k.lists(name) {
 			names = append(names, k.keep(name))
 		}
 	})
@@ -360,7 +365,7 @@ func (k *key) shownNames(names [][]byte) [][]byte {
 		return names
 	}
 	k.eachShown(func(name []byte, _ ledger.Value) {
-		if k.piece.has(name) {
+		if k.lists(name) {
 			names = append(names, k.keep(name))
 		}
 	})

@@ -25,8 +25,10 @@ type meeting struct {
 	// piece is the members that the message speaks for. varies says that this site's members have seen different dots. See pieces.go.
 	piece  piece
 	varies bool
-	// spared has members that a merge is to leave to the next: see removeInParts.
-	spared *keyMessage
+	// spared has members that a merge is to leave to the next, and joinedTo is the name before which earlier merges have joined
+	// the members that the sender lacks. See joinOwnInParts.
+	spared   *keyMessage
+	joinedTo string
 	// rejoin is zero unless the partition is taken whole.
 	rejoin
 }
@@ -50,18 +52,22 @@ const batchMembers = 1024
 // mergeWhole is merge for a key of a partition that is taken whole.
 func (k *key) mergeWhole(in *keyMessage, x meeting) {
 	k.expireBeforeMerge(&x)
-	if x.rescues = k.outlivesCollected(in, &x); !x.rescues {
-		k.removeInParts(in, x)
+	if k.takeNewKey(in, &x) {
+		return
+	}
+	lacks := in.key == nil
+	outlives := x.isApart && lacks && x.piece.hasHead() && k.entry().Exists() && k.outlivesRemoval(&k.loadHead().Deadline, x.Theirs)
+	if x.rescues = k.outlivesCollected(in, &x); !x.rescues && !outlives {
+		x.joinedTo = k.joinOwnInParts(in, x)
 	}
 	h := k.loadHead()
-	lacks := in.key == nil
 	switch {
 	case !x.piece.hasHead():
 	case levelOf(typeOf(k.shallowEntry())) > x.level && !in.showsValue():
 		x.whole = false // the other site lacks the value because it was never sent it
 	case x.healing && k.heal(in, &x):
 		return
-	case x.isApart && lacks && k.entry().Exists() && k.outlivesRemoval(&h.Deadline, x.Theirs):
+	case outlives:
 		return
 	case k.hasCollectedOutlived(in, &x):
 		x.Mine, x.revives = nil, true
@@ -121,19 +127,19 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		}
 	}
 	// Those that it does not have are gone, unless it has not seen them.
-	isPiece := x.piece != piece{}
+	isPiece := x.piece != piece{} || x.joinedTo != ""
 	complete := was <= object.String || x.whole || cleared && (x.rescues || was == object.JSON || was == journaled || isPiece || x.varies && len(in.members) > 0 || in.keepsAny(x.Mine))
 	if cleared && !complete && k.hasOnlyClearedNotes(x.Theirs) {
 		k.drop(membersTable)
 	} else if x.whole || cleared {
 		var none ledger.Place
-		k.piece = x.piece
+		k.piece, k.joinedTo = x.piece, x.joinedTo
 		k.extend(complete, func(c *change) {
 			if x.spared == nil || x.spared.member(c.name) == nil {
 				k.mergeMember(c, &none, &x)
 			}
 		})
-		k.piece = piece{}
+		k.piece, k.joinedTo = piece{}, ""
 	}
 	wiped := cleared && !complete
 	if complete = complete && (!isPiece || was <= object.String || x.piece.hasHead() && !hasDivisibleMembers(was)); wiped {
@@ -191,6 +197,9 @@ func (k *key) ownDot(member []byte) ledger.Dot {
 func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, x *meeting) {
 	if x.keepsOwn {
 		return
+	}
+	if theirs.IsZero() { // one empty place stands for all that the sender lacks, and the join may write into it
+		theirs = new(ledger.Place)
 	}
 	k.noteRescue(mine, theirs, x)
 	theirs.Settle(k.partition.horizon.Settled, rule)

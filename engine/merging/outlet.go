@@ -31,8 +31,8 @@ type Outlet struct {
 	searched int   // bytes that searches have put on the roll
 	asked    waves // whole, and not searched for yet
 	unlisted waves // see unlisted.go
-	// listedTick is when the search for those has begun, and afterwards until when the next one waits.
-	listedTick int
+	// listingTick is when the last search for those has begun, and nextListingTick until when the next one waits.
+	listingTick, nextListingTick int
 	// wave counts the partitions that are searched, and not sent yet.
 	wave      int
 	transfers bool // see Transfers
@@ -123,10 +123,14 @@ func (s *search) addWhole(r *roll, partition, database int, key []byte) {
 // step says whether there is more to do. lacks says for which dots a note is to be on the roll.
 func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) bool) (more bool) {
 	s.ledger.readsClears = !s.partitions.IsEmpty()
+	s.data.skipped = b.owned.Without(s.whole)
+	s.ledger.skipped = s.data.skipped.Without(s.partitions)
 	more = s.ledger.step(b, func(p *partition, n *noted) {
 		switch {
 		case s.whole.Has(p.number):
-			s.addWhole(r, p.number, n.database, n.key)
+			if n.member != nil || !ledger.Any(n.head.Text.Writes, ledger.Shown) { // the walk of the data finds that
+				s.addWhole(r, p.number, n.database, n.key)
+			}
 		case s.partitions.Has(p.number):
 			for d := range n.dots {
 				if n.dot = d; lacks(p.number, d) && (n.member == nil || !slices.Contains(n.head.Clears, d)) { // all members follow a clear

@@ -21,6 +21,8 @@ type partition struct {
 	ahead      ledger.Ahead
 	floorAhead ledger.Vector
 	aheadTick  int
+	// aheadMark is a dot that this site has given out since, 0 if there is none: see markStalledPass.
+	aheadMark ledger.Dot
 	// passedBy are the sites that have sent all that they had, also ahead, since the book was opened. Life 0 needs none.
 	passedBy []uint8
 	// reports are the last of each site since the book was opened.

@@ -326,27 +326,29 @@ func (b *Book) firstNamesOf(within piece, count, eachBytes int) *firstNames {
 	return &firstNames{within: within, count: 1 + max(bytes/eachBytes, 1)}
 }
 
-// removeInParts precedes mergeWhole. If this site has many members in the piece, it joins most of those that the sender lacks in parts of
-// their own. It leaves alone a key whose head may call for keeping them.
-func (k *key) removeInParts(in *keyMessage, x meeting) {
-	if x.isApart || x.healing || ledger.Any(in.head.Deadline.Writes, ledger.Expired) {
-		return
+// joinOwnInParts precedes the merge of a whole key. If this site has many members in the piece, it joins most of those that the sender lacks in
+// parts of their own. If many stay, it returns the name at which the parts have ended. It leaves alone a key whose head may call for keeping them.
+func (k *key) joinOwnInParts(in *keyMessage, x meeting) (joinedTo string) {
+	if x.healing || ledger.Any(in.head.Deadline.Writes, ledger.Expired) {
+		return ""
 	}
 	end := x.piece.to
 	x.spared, x.piece.to = in, cmp.Or(x.piece.from, "\x00")
 	for e := k.entry(); hasDivisibleMembers(typeOf(e)); e = k.entry() {
 		count, each := k.mergeCost(e)
 		if !k.isTooLarge(count, each) {
-			return
+			break
 		}
 		x.piece = piece{x.piece.to, end}
 		if x.piece.to = string(k.firstNamesOf(x.piece, 2*count, each).among(k)); x.piece.to == "" {
-			return
+			return joinedTo
 		}
 		k.merge(&keyMessage{all: true}, x)
 		k.runner.CompactUnit()
 		k.openHashed(k.database, k.name, k.reader.FirstHash, k.partition)
+		joinedTo = x.piece.to
 	}
+	return ""
 }
 
 // repeatStreamsRemoval adds the removal of the last ID to the changes, if an earlier piece has brought it. The stream has outlived that

@@ -1,6 +1,7 @@
 package merging
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -492,4 +493,28 @@ func TestSitesAgreeWhileAnOlderOneComesAndGoes(t *testing.T) {
 		w.expireAll()
 		w.end()
 	})
+}
+
+// Each site has settled values that the other has never seen.
+func TestSettledValuesThatTheSenderLacksStayAsTheyAre(t *testing.T) {
+	values := []string{"SET K a", "SET K b PXAT 1800000090000", "INCRBY K 7", "HSET K f a g b h c", "ZADD K 1 a 2 b", "RPUSH K a b c", "XADD K 5 f a",
+		`JSON.SET K $ {"a":1,"b":[2,3]}`, "PFADD K a", "SADD K a b"}
+	for i, first := range values {
+		for _, second := range values {
+			w := newWorld(t, uint64(i), 2, "{k}1", "{k}2", "{k}3")
+			one, two := w.sites[0], w.sites[1]
+			w.share("1 SET {k}3 v", true)
+			backup := slices.Clone(one.records)
+			one.restoreTo(0)
+			two.restoreTo(0)
+			w.share("2 "+strings.Replace(first, "K", "{k}1", 1)+"; 2 "+strings.Replace(second, "K", "{k}2", 1), true)
+			want := map[string]string{"{k}1": two.show("{k}1"), "{k}2": two.show("{k}2"), "{k}3": "v"}
+			one.records = backup
+			one.restart(0)
+			if got := w.end(); !maps.Equal(got, want) {
+				w.fail("the keys are %v, want %v", got, want)
+			}
+			w.close()
+		}
+	}
 }

@@ -41,7 +41,7 @@ func (b *Book) Advance(peers []Peer) {
 		if p.writer.Life() != 0 && b.hasAllOwnChanges(p, peers) {
 			b.beginLifeZero(p)
 		}
-		if b.isStable(p) {
+		if b.markStalledPass(p); b.isStable(p) {
 			continue
 		}
 		for i, site := range b.present {

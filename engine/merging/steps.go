@@ -23,7 +23,7 @@ import (
 //
 // A site whose ranges are ahead sends in ranges too, and names what each has seen beyond the partition. If a pass stalls, the receiver
 // relays what it has. If the writer has lost the rest, it claims all its dots once it has those parts (hasAllOwnChanges). If it is gone
-// for good, the ranges stay ahead, because nobody knows what it had.
+// for good, the ranges stay ahead, because nobody knows what it had. Their tombstones are collected all the same (markStalledPass).
 //
 // A site below dotsLevel knows no ranges: it is sent any load at once, and nothing while ranges are ahead. pieces.go divides a large key.
 
@@ -201,12 +201,13 @@ func (o *Outlet) sayStep(dst []byte, kind byte, p *partition, to *peer) []byte {
 }
 
 // nextRanges returns the first of some ranges that one message can speak for, and what they have seen beyond the partition. Ranges
-// without names need not say that.
+// without changes need not say that. Those of a whole partition do, because they remove keys without naming them.
 func (o *Outlet) nextRanges(p *partition, r ledger.Ranges) (_ ledger.Ranges, ahead ledger.Vector) {
 	if len(p.ahead) == 0 {
 		return r, nil
 	}
-	switch first := slices.IndexFunc(o.changed.lists(p.number, r, true), func(l nameList) bool { return len(l.names) > 0 }); {
+	whole := o.peers[p.number].searched
+	switch first := slices.IndexFunc(o.changed.lists(p.number, r, true), func(l nameList) bool { return whole || len(l.names) > 0 }); {
 	case first < 0:
 	case first > 0:
 		r.To = ledger.Bound{Range: r.From.Range + first}
@@ -245,7 +246,7 @@ func (in *Inlet) learn(p *partition) {
 		p.floorAhead.AddAll(m.horizon.Floor)
 	}
 	if p.ahead.Add(m.ranges, m.seen, &p.seen) {
-		p.aheadTick = in.book.ticks
+		p.aheadTick, p.aheadMark = in.book.ticks, 0
 	}
 	if len(p.floorAhead) == 0 {
 		return
@@ -256,4 +257,29 @@ func (in *Inlet) learn(p *partition) {
 	if len(p.ahead) == 0 {
 		p.floorAhead = nil
 	}
+}
+
+// markStalledPass gives out a dot once the ranges that are ahead have stopped growing. A peer learns of that dot only together with
+// those ranges, and any other site lacks the floor from when the dot is stable.
+func (b *Book) markStalledPass(p *partition) {
+	if len(p.ahead) > 0 && p.aheadMark == 0 && p.awaited == nil && b.ticks-p.aheadTick >= stalledTicks {
+		p.aheadMark = p.nextDot(b.engine.NowMillis())
+		b.store(p)
+	}
+}
+
+// stalledTicks leaves a relay the time to bring more.
+const stalledTicks = 3 * relayTicks
+
+// isStableNote reports whether each dot of a note is stable. One that only its range has seen is stable with the mark.
+func (p *partition) isStableNote(n *noted) bool {
+	if p.aheadMark == 0 || !p.horizon.Stable.Has(p.aheadMark) {
+		return n.within(p.horizon.Stable)
+	}
+	for d := range n.dots {
+		if p.seen.Has(d) && !p.horizon.Stable.Has(d) {
+			return false
+		}
+	}
+	return true
 }

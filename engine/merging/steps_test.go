@@ -2,6 +2,7 @@ package merging
 
 import (
 	"fmt"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -471,6 +472,62 @@ func TestPiecesReplaceAValueThatHasNone(t *testing.T) {
 		}
 		one.ask("DEL", "{hot}") // whose tombstones come in pieces
 		w.tells("2 DEL {hot}; 2 " + command)
+		w.endHot()
+	}
+}
+
+// The ranges stay ahead for ever, since nobody knows what else the sender had.
+func TestTombstonesOfHalfAPassAreCollected(t *testing.T) {
+	w := hotWorld(t, 4)
+	lost, late, third, away := w.sites[0], w.sites[1], w.sites[2], w.sites[3]
+	lost.fillHot(400)
+	w.exchange(lost, away)
+	for i := range 300 {
+		lost.ask("DEL", hotKey(i))
+	}
+	w.stepUntil(lost, late, 50)
+	for _, s := range []*site{late, third} {
+		w.cut(lost, s)
+		s.dropped[lost], s.dropped[away] = true, true
+	}
+	for range 2 {
+		w.settle(late, third)
+	}
+	if late.noted()+third.noted() > 0 || late.leads() == 0 {
+		w.fail("%d and %d notes wait, beside %d leads", late.noted(), third.noted(), late.leads())
+	}
+	clear(late.dropped)
+	clear(third.dropped)
+	if w.exchange(late, third, away); late.ask("DBSIZE") != away.ask("DBSIZE") {
+		w.fail("the sites have %s and %s keys", late.ask("DBSIZE"), away.ask("DBSIZE"))
+	}
+	if w.exchange(w.sites...); away.ask("DBSIZE") != "100" {
+		w.fail("%s keys are left", away.ask("DBSIZE"))
+	}
+	w.endHot()
+}
+
+func TestLargeCollectionOfTheReceiverStaysOutOfOneMerge(t *testing.T) {
+	const members = 20_000
+	for _, isApart := range []bool{false, true} {
+		w := hotWorld(t, 2)
+		one, two := w.sites[0], w.sites[1]
+		one.ask("SADD", "{hot}", "first")
+		for i := range members {
+			two.ask("SADD", "{hot}", fmt.Sprint("m", i))
+		}
+		if w.leaveBehind(two, func() {}); isApart {
+			w.part(1, func() {})
+		}
+		var before, after runtime.MemStats
+		for runtime.ReadMemStats(&before); two.ask("SISMEMBER", "{hot}", "first") == "0"; {
+			w.step(one, two)
+		}
+		runtime.ReadMemStats(&after)
+		each := (after.TotalAlloc - before.TotalAlloc) / members
+		if w.exchange(one, two); each > 2*mergedMemberBytes || one.ask("SCARD", "{hot}") != strconv.Itoa(members+1) {
+			w.fail("the merge has allocated %d bytes for each member, and %s are left", each, one.ask("SCARD", "{hot}"))
+		}
 		w.endHot()
 	}
 }

@@ -94,7 +94,7 @@ func (b *Book) sweepNote(p *partition, n *noted) {
 	if n.forgotten = n.within(p.horizon.Settled) && (n.member == nil || kindOf(n.member).Role == datatype.NoRole); n.forgotten {
 		return
 	}
-	if !n.within(p.horizon.Stable) {
+	if !p.isStableNote(n) {
 		s.current.waiting++
 		return
 	}

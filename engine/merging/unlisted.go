@@ -22,7 +22,7 @@ func (o *Outlet) nextListing() *search {
 	if lacking.IsEmpty() {
 		return nil
 	}
-	o.listedTick = o.book.ticks
+	o.listingTick = o.book.ticks
 	return &search{partitions: o.unlisted.next(lacking)}
 }
 
@@ -37,7 +37,7 @@ const listingRestTimes = 8
 
 // endListing is called when a search for unlisted partitions is over.
 func (o *Outlet) endListing() {
-	o.listedTick = o.book.ticks + listingRestTimes*(o.book.ticks-o.listedTick)
+	o.nextListingTick = o.book.ticks + listingRestTimes*(o.book.ticks-o.listingTick)
 	for number := range o.search.partitions.All {
 		o.makeDue(number)
 	}
@@ -57,7 +57,7 @@ func (o *Outlet) listable() (some PartitionSet) {
 			some.Add(number)
 		}
 	}
-	if some != o.unlisted.waiting && o.book.ticks < o.listedTick {
+	if some != o.unlisted.waiting && o.book.ticks < o.nextListingTick {
 		for number := range some.All {
 			if o.peerLacks(number) {
 				some.Remove(number)

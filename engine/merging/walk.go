@@ -22,6 +22,8 @@ type scan struct {
 	bytes    []byte
 	// repeats says that some keys may have come twice.
 	repeats bool
+	// skipped are the partitions whose keys are passed over.
+	skipped PartitionSet
 }
 
 // next has the next keys, and says whether they are the last.
@@ -29,9 +31,13 @@ func (s *scan) next(b *Book, also func(e keyspace.Entry) (wanted bool)) (last bo
 	s.keys, s.bytes = s.keys[:0], s.bytes[:0]
 	db := b.reader.DBAt(s.database)
 	s.repeats = s.repeats || db.ScanRepeats(b.shard, s.cursor)
+	skipsSome := !s.skipped.IsEmpty()
 	for met := 0; met < stepKeys && !last; met, last = met+1, s.cursor == 0 {
 		s.cursor = db.Scan(b.shard, s.cursor, func(e keyspace.Entry) {
-			if met++; also == nil || also(e) {
+			if met++; skipsSome && s.skipped.Has(slot.PartitionOf(e.Key())) {
+				return
+			}
+			if also == nil || also(e) {
 				s.bytes = append(s.bytes, e.Key()...)
 				s.keys = append(s.keys, slices.Clip(s.bytes[len(s.bytes)-len(e.Key()):]))
 			}
