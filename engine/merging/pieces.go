@@ -152,25 +152,31 @@ type dividedKey struct {
 
 // latestMemberDot is the dot of the last change of a member that the key still has.
 func (k *key) latestMemberDot() (latest ledger.Dot) {
-	meet := func(stored []byte) {
-		if k.place.Load(stored) != nil || !k.place.Adds(nil) {
-			return
-		}
-		for d := range k.place.Dots {
-			if d.Later(latest) {
+	k.hasPlace(func(p *ledger.Place) bool {
+		for d := range p.Dots {
+			if d.Later(latest) && p.Adds(nil) {
 				latest = d
 			}
 		}
-	}
+		return false
+	})
+	return latest
+}
+
+// hasPlace reports whether the place of any member, noted or packed, meets a condition.
+func (k *key) hasPlace(meets func(*ledger.Place) bool) (found bool) {
+	look := func(stored []byte) { found = found || k.place.Load(stored) == nil && meets(&k.place) }
 	if h, ok := k.members(); ok {
 		h.Each(func(_, note object.Element, _ int64) bool {
 			k.buffer = note.Append(k.buffer[:0])
-			meet(k.buffer)
-			return true
+			look(k.buffer)
+			return !found
 		})
 	}
-	k.eachPacked(meet)
-	return latest
+	if !found {
+		k.eachPacked(look)
+	}
+	return found
 }
 
 // restOf returns what a piece says of the members that have yet to arrive.
@@ -339,6 +345,9 @@ func (k *key) joinOwnInParts(in *keyMessage, x meeting) (joinedTo string) {
 		if !k.isTooLarge(count, each) {
 			break
 		}
+		if joinedTo == "" && !k.hasMemberSeenBy(x.Theirs) { // as when one of the sites has begun empty
+			return behindAllNames
+		}
 		x.piece = piece{x.piece.to, end}
 		if x.piece.to = string(k.firstNamesOf(x.piece, 2*count, each).among(k)); x.piece.to == "" {
 			return joinedTo
@@ -349,6 +358,17 @@ func (k *key) joinOwnInParts(in *keyMessage, x meeting) (joinedTo string) {
 		joinedTo = x.piece.to
 	}
 	return ""
+}
+
+// behindAllNames is greater than the name of any member, which begins with an ASCII tag.
+const behindAllNames = "\xff"
+
+// hasMemberSeenBy reports whether a site may have seen a change of any member of the key.
+func (k *key) hasMemberSeenBy(seen ledger.Vector) bool {
+	return len(k.partition.horizon.Settled) > 0 || k.hasPlace(func(p *ledger.Place) bool {
+		return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return seen.Has(w.Dot) }) ||
+			slices.ContainsFunc(p.Runs, func(r ledger.Run) bool { return seen.Has(r.First) || seen.Has(r.Last) })
+	})
 }
 
 // repeatStreamsRemoval adds the removal of the last ID to the changes, if an earlier piece has brought it. The stream has outlived that

@@ -509,14 +509,20 @@ func TestTombstonesOfHalfAPassAreCollected(t *testing.T) {
 
 func TestLargeCollectionOfTheReceiverStaysOutOfOneMerge(t *testing.T) {
 	const members = 20_000
-	for _, isApart := range []bool{false, true} {
+	for _, c := range []struct {
+		isApart, isShared bool
+		eachBytesMax      uint64
+	}{{false, false, 100}, {true, false, 100}, {false, true, 2 * mergedMemberBytes}, {true, true, 2 * mergedMemberBytes}} {
 		w := hotWorld(t, 2)
 		one, two := w.sites[0], w.sites[1]
+		if c.isShared {
+			w.tells("1 SADD {hot} removed; sync; 1 SREM {hot} removed")
+		}
 		one.ask("SADD", "{hot}", "first")
 		for i := range members {
 			two.ask("SADD", "{hot}", fmt.Sprint("m", i))
 		}
-		if w.leaveBehind(two, func() {}); isApart {
+		if w.leaveBehind(two, func() {}); c.isApart {
 			w.part(1, func() {})
 		}
 		var before, after runtime.MemStats
@@ -525,7 +531,7 @@ func TestLargeCollectionOfTheReceiverStaysOutOfOneMerge(t *testing.T) {
 		}
 		runtime.ReadMemStats(&after)
 		each := (after.TotalAlloc - before.TotalAlloc) / members
-		if w.exchange(one, two); each > 2*mergedMemberBytes || one.ask("SCARD", "{hot}") != strconv.Itoa(members+1) {
+		if w.exchange(one, two); each > c.eachBytesMax || one.ask("SCARD", "{hot}") != strconv.Itoa(members+1) {
 			w.fail("the merge has allocated %d bytes for each member, and %s are left", each, one.ask("SCARD", "{hot}"))
 		}
 		w.endHot()
