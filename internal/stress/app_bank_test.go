@@ -19,14 +19,14 @@ func newBank(l *workload) application {
 	for number := range accounts {
 		audit = append(audit, l.key(number))
 	}
-	check := func(c *connection) error {
+	checkSum := func(c *connection, mayBePartial bool) error {
 		r, sum := c.do(audit...), 0
 		for _, balance := range r.Elems {
 			amount, _ := strconv.Atoi(balance.Text()) // a missing account has 0
 			sum += amount
 		}
 		// A site's FLUSHALL is a DEL of each key, and a resync leaves a partial dataset for a while.
-		if sum != 0 && !l.mayBeEvicted() && !l.world.has("sites flush") && !l.world.has("follow") {
+		if sum != 0 && !mayBePartial && !l.mayBeEvicted() && !l.world.has("sites flush") && !l.world.has("follow") {
 			l.world.report(damaged, "the balances at %v add up to %d: %v", c.server, sum, strings.Fields(r.String()))
 		}
 		return r.err
@@ -43,7 +43,7 @@ func newBank(l *workload) application {
 		if replies, _ := k.write(transfer...); firstError(replies) != nil {
 			return firstError(replies)
 		}
-		return check(k.connection)
+		return checkSum(k.connection, l.world.has(exceptions[inSteps].in))
 	}
-	return application{step: step, check: check, workers: 2}
+	return application{step: step, check: func(c *connection) error { return checkSum(c, false) }, workers: 2}
 }

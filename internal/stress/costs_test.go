@@ -5,6 +5,7 @@ package stress
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -181,11 +182,25 @@ func (c cost) exceeds(most cost) bool {
 	return c.readBytes > most.readBytes || c.writtenBytes > most.writtenBytes || c.cpu > most.cpu
 }
 
+// awaitGraphs waits for as long as a server links fewer and fewer vectors into its graphs, which is work that writes have left.
+func (s *server) awaitGraphs() {
+	for before := int64(math.MaxInt64); ; s.world.pass(idleTime) {
+		left, _ := numberIn(s.ask("INFO", "search").Text(), "search_unlinked_vectors") // 0 without an index
+		if left == 0 || left >= before {
+			return
+		}
+		before = left
+	}
+}
+
 // checkIdle requires that each server comes to rest once the applications do.
 func (w *world) checkIdle() bool {
 	busy := slices.DeleteFunc(w.members(), func(s *server) bool { return s.isRedis })
 	w.isIdle.Store(true)
 	defer w.isIdle.Store(false)
+	for _, s := range busy {
+		s.awaitGraphs()
+	}
 	w.require(neverIdle, func() (err error) {
 		before := map[*server]cost{}
 		for _, s := range busy {

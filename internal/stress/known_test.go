@@ -22,7 +22,7 @@ type knownFault struct {
 
 var indexBuild = &knownFault{
 	cause:   "a start builds each index anew, and queries wait for that",
-	symptom: delaysBystander, in: "indexed restart|kill|stop|upgrade|while-loading|while-building", seen: "FT.SEARCH",
+	symptom: delaysBystander, in: "indexed restart|kill|stop|upgrade|old-volume|forget-site|mistype-site|while-loading|while-building", seen: "FT.SEARCH",
 	ceiling: func(w *world) int64 { return w.cpuForData(300*time.Microsecond, 200*time.Nanosecond) },
 	witness: "seed=1 max_memory=320MiB apps=articles value=10KB fill=100% when=at-limit events=kill@0:0-0",
 }

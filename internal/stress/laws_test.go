@@ -102,6 +102,7 @@ const (
 	keptFile
 	heldLog
 	heldPages
+	inSteps
 )
 
 var exceptions = []exception{
@@ -118,6 +119,7 @@ var exceptions = []exception{
 	keptFile:         {"", "lmdb", "storage.md", "file never shrinks"},
 	heldLog:          {"", "in-snapshot aof", "reference/data-directory.md", "what clients write while one snapshot is taken"},
 	heldPages:        {"", "in-snapshot lmdb", "reference/storage.md", "grows during a snapshot"},
+	inSteps:          {"", "sites hot", "reference/sites.md", "Order and atomicity hold again once the peer has caught up"},
 
 	{deliveredTwice, "sites queue|workers", "sites.md", "both may return the same element"},
 	{deliveredTwice, "sites orders", "reference/sites.md", "at least once, wherever the consumers are, and possibly at several sites"},
