@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/internal/backoff"
 	"hyperkv/internal/rawconn"
 	"hyperkv/internal/uring"
 )
@@ -233,7 +234,7 @@ func (l *loop) loseRing() {
 		l.server.ringLog.warn(l.server.log, "io_uring has failed; epoll is used for a while", r.broken)
 	}
 	if failed || l.server.engine != Uring && r.reads < ringReadsLeast+ringReadsPerMember*r.memberCount() {
-		r.rest = min(max(2*r.rest, ringRestFirst), ringRestMax)
+		r.rest = backoff.Double(r.rest, ringRestFirst, ringRestMax)
 		r.resting, r.restUntil = true, l.server.clock.Now().Add(r.rest)
 	} else {
 		r.rest = 0

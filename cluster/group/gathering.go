@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"hyperkv/internal/backoff"
 )
 
 // Clients that each wait for a reply before their next command fall into two cohorts: one waits for the batches in flight, while
@@ -136,7 +138,7 @@ func (g *gathering) judge(inTime bool) {
 			g.rest = 0
 		}
 	} else if g.credit -= timeoutCredits; g.credit <= creditMin {
-		g.credit, g.rest = 0, min(max(2*g.rest, restMin), restMax)
+		g.credit, g.rest = 0, backoff.Double(g.rest, restMin, restMax)
 		g.restUntil = time.Now().Add(g.rest)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/internal/backoff"
 	"hyperkv/internal/topology"
 )
 
@@ -184,7 +185,7 @@ func (n *Node) noteDeposed(r *replica) {
 	case since > failuresKept:
 		l.rest = 0
 	default:
-		l.rest = min(max(2*l.rest, restMin), restMax)
+		l.rest = backoff.Double(l.rest, restMin, restMax)
 		n.log.Warn("the node has failed as a leader again, and takes no further leadership for a time", "duration", l.rest.String())
 	}
 	l.failedAt = time.Now()

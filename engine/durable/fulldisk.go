@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/backoff"
 	"hyperkv/internal/diskspace"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
@@ -53,7 +54,7 @@ const retryPauseMax = time.Minute
 func (r *retry) due() bool { return !time.Now().Before(r.at) }
 
 func (r *retry) postpone() {
-	r.pause = min(max(2*r.pause, retryAfter), retryPauseMax)
+	r.pause = backoff.Double(r.pause, retryAfter, retryPauseMax)
 	r.at = time.Now().Add(r.pause)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/backoff"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -73,7 +74,7 @@ func (p *Proxy) Run(ctx context.Context, job *engine.Job) error {
 		return p.runPinned(ctx, job)
 	}
 	began, trouble := time.Now(), error(errTurnedAway)
-	for pause := retryMin; ; pause = min(2*pause, retryMax) {
+	for pauses := (backoff.Backoff{Min: retryMin, Max: retryMax}); ; {
 		trips := p.route(job)
 		var away sync.WaitGroup
 		for i := 1; i < len(trips); i++ {
@@ -88,7 +89,8 @@ func (p *Proxy) Run(ctx context.Context, job *engine.Job) error {
 				return t.err
 			}
 			if errors.Is(t.err, errHandedBack) { // the time that the command has waited for keys does not count
-				began, pause = time.Now(), retryMin
+				began = time.Now()
+				pauses.Reset()
 				continue
 			}
 			trouble = cmp.Or(t.err, trouble)
@@ -107,7 +109,7 @@ func (p *Proxy) Run(ctx context.Context, job *engine.Job) error {
 			}
 			return nil
 		}
-		time.Sleep(pause)
+		time.Sleep(pauses.Next(0))
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
 	"hyperkv/engine/internal/indexes"
+	"hyperkv/internal/backoff"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -86,7 +87,7 @@ func (d *Dataset) answerErrands() {
 // Gather has an errand of search run on all slots, and returns one answer for each node that has taken part. An error is a reply.
 func (d *Dataset) Gather(ctx context.Context, reading engine.Reading, errand []byte) (answers [][]byte, err error) {
 	var giveUpAt time.Time
-	for pause := pollEvery; ; pause = min(2*pause, gatherPauseMax) {
+	for pauses := (backoff.Backoff{Min: pollEvery, Max: gatherPauseMax}); ; {
 		answers, err = d.gatherOnce(ctx, reading, errand)
 		if _, isReply := err.(resp.Error); err == nil || isReply {
 			return answers, err
@@ -94,7 +95,7 @@ func (d *Dataset) Gather(ctx context.Context, reading engine.Reading, errand []b
 		if giveUpAt.IsZero() {
 			giveUpAt = time.Now().Add(gatherPatience)
 		}
-		switch goesOn := time.Now().Before(giveUpAt) && d.ctx.Err() == nil && node.Pause(ctx, pause, nil); {
+		switch goesOn := time.Now().Before(giveUpAt) && d.ctx.Err() == nil && node.Pause(ctx, pauses.Next(0), nil); {
 		case goesOn:
 		case err == errElectionRuns:
 			return nil, resp.ErrClusterDown

@@ -82,7 +82,7 @@ var allowed = []struct {
 	{"engine/merging", []string{"engine/internal/datatype", "engine/internal/json/document", "engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
 	{"engine/sites", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
 	{"engine/internal/bulkdel", []string{"engine", "engine/internal/proxynote", "internal/clock", "engine/users", "shard", "shard/object", "resp", "internal/scancursor", "internal/slot", "internal/topology"}},
-	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot"}},
+	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot", "internal/backoff"}},
 	// Each type of value, declared once for files, digests and sites.
 	{"engine/internal/datatype", []string{"engine/internal/suggest", "engine/internal/json", "engine/internal/json/document", "engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
 	{"engine/internal/datatype/datatypetest", nil},
@@ -126,7 +126,7 @@ var allowed = []struct {
 	{"shard/crdt", []string{"internal/cardinality"}},
 	{"shard/ledger", []string{"shard/crdt"}},
 	{"shard/crdt/crdttest", []string{"shard/crdt"}},
-	{"shard/crdt/crdtstore", []string{"shard/crdt", "resp"}},
+	{"shard/crdt/crdtstore", []string{"shard/crdt", "resp", "internal/backoff"}},
 
 	{"netio", []string{"internal/..."}},
 	{"netio/admin", []string{"internal/..."}},
@@ -142,14 +142,14 @@ var allowed = []struct {
 	{"internal/redisfiles", []string{"resp", "internal/aof", "internal/config", "internal/fingerprint", "internal/xxh3", "internal/rdb", "persist/datadir", "persist/disk", "persist/journal", "persist/snapshot"}},
 	{"internal/origin", []string{"persist/datadir", "persist/disk", "persist/journal", "persist/snapshot"}},
 	{"persist/archive", []string{"persist/datadir", "persist/disk"}},
-	{"persist/archive/s3", []string{"persist/archive", "internal/tlsconfig"}},
+	{"persist/archive/s3", []string{"persist/archive", "internal/tlsconfig", "internal/backoff"}},
 	{"persist/raftlog", []string{"persist/wal", "persist/disk", "internal/diskspace", "internal/watchdog"}},
 	{"persist/wal", []string{"persist/disk", "internal/..."}},
 	{"persist/disk/frail", []string{"persist/disk"}},
 	{"persist/disk", []string{"internal/diskspace", "internal/prefetch"}},
 	{"cluster/replication", []string{"resp", "internal/..."}},
 	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/backoff", "internal/diskspace", "internal/longcopy", "internal/slot", "internal/topology"}},
-	{"cluster/group", []string{"internal/diskspace", "internal/longcopy", "internal/watchdog"}},
+	{"cluster/group", []string{"internal/diskspace", "internal/longcopy", "internal/watchdog", "internal/backoff"}},
 	{"cluster/sitelink", []string{"cluster/peer", "internal/longcopy", "internal/s2block"}},
 	{"cluster/peer", []string{"internal/backoff"}},
 	{"bench", []string{"bench/internal/loads", "bench/internal/numfmt", "resp", "internal/..."}},
@@ -220,7 +220,7 @@ var allowed = []struct {
 	// redis.conf is split into words as a client's line is.
 	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},
 	// The tools of tests know the protocol and nothing of what they test.
-	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring"}},
+	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring", "internal/backoff"}},
 	{"internal/clustertest", []string{"cmd/hyperkv/clustertools", "internal/client", "cmd/hyperkv/server", "internal/config", "internal/testkit", "internal/topology"}},
 	{"internal/difftest", []string{"internal/testkit", "internal/rdb", "resp", "internal/invariant"}},
 	// But for the one that runs the families, which its user hands in.

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hyperkv/internal/backoff"
 )
 
 // Patience bounds a wait for something that must happen. Only a failing test waits that long, so it
@@ -48,7 +50,7 @@ func AwaitReply(t testing.TB, c Doer, text string, command ...string) {
 // pause, so a stall of the machine alone cannot fail the wait.
 func Poll(patience time.Duration, holds func() bool) bool {
 	deadline := time.Now().Add(patience)
-	for pause := 100 * time.Microsecond; ; pause = min(2*pause, pollMax) {
+	for pauses := (backoff.Backoff{Min: 100 * time.Microsecond, Max: pollMax}); ; {
 		late := time.Now().After(deadline)
 		if holds() {
 			return true
@@ -56,7 +58,7 @@ func Poll(patience time.Duration, holds func() bool) bool {
 		if late {
 			return false
 		}
-		time.Sleep(pause)
+		time.Sleep(pauses.Next(0))
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"hyperkv/internal/backoff"
 )
 
 const (
@@ -28,6 +30,7 @@ func retry(ctx context.Context, attempt func() (reached int, err error)) error {
 
 // retryIf is retry for the errors that mayPass accepts.
 func retryIf(ctx context.Context, mayPass func(error) bool, attempt func() (reached int, err error)) error {
+	pauses := backoff.Backoff{Min: breakPause, Max: breakPauseMax}
 	for breaks, furthest := 0, 0; ; {
 		reached, err := attempt()
 		if !mayPass(err) || ctx.Err() != nil {
@@ -35,6 +38,7 @@ func retryIf(ctx context.Context, mayPass func(error) bool, attempt func() (reac
 		}
 		if reached > furthest {
 			breaks, furthest = 0, reached
+			pauses.Reset()
 		}
 		if breaks++; breaks == breaksMax {
 			return fmt.Errorf("the connection broke %d times in a row: %w", breaks, err)
@@ -42,7 +46,7 @@ func retryIf(ctx context.Context, mayPass func(error) bool, attempt func() (reac
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w, after %w", ctx.Err(), err)
-		case <-time.After(min(breakPause<<(breaks-1), breakPauseMax)):
+		case <-time.After(pauses.Next(0)):
 		}
 	}
 }

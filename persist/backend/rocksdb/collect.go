@@ -5,6 +5,8 @@ package rocksdb
 import (
 	"sync/atomic"
 	"time"
+
+	"hyperkv/internal/backoff"
 )
 
 const (
@@ -170,7 +172,7 @@ func (c *collector) run() {
 		if ended = time.Now(); err == nil || c.isStopped() {
 			failurePause = 0
 		} else {
-			failurePause = min(max(2*failurePause, failurePauseMin), failurePauseMax)
+			failurePause = backoff.Double(failurePause, failurePauseMin, failurePauseMax)
 			c.store.options.Log.Warn("RocksDB could not collect its garbage", "error", err, "retry_in", failurePause)
 		}
 		// A store that stays full spends no more than half of its time on rounds.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"hyperkv/internal/backoff"
 	"hyperkv/shard/crdt"
 )
 
@@ -77,13 +78,14 @@ func (s *Store[V]) Get(ctx context.Context, key string) (V, error) {
 //
 // After an error of the connection, or of the context, the change may or may not have been stored.
 func (s *Store[V]) Update(ctx context.Context, key string, f func(crdt.Event, V) V) (value V, err error) {
-	for attempt, backoff := 1, backoffMin; ; attempt, backoff = attempt+1, min(2*backoff, backoffMax) {
+	pauses := backoff.Backoff{Min: backoffMin, Max: backoffMax}
+	for attempt := 1; ; attempt++ {
 		value, err = s.attempt(ctx, key, f)
 		if !errors.Is(err, ErrContention) || attempt >= s.Attempts {
 			return value, named("update", key, err)
 		}
 		select {
-		case <-time.After(rand.N(backoff)):
+		case <-time.After(rand.N(pauses.Next(0))):
 		case <-ctx.Done():
 			return value, named("update", key, ctx.Err())
 		}
