@@ -40,7 +40,7 @@ var allowed = []struct {
 		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/snapshot", "internal/client", "internal/slot", // for the console
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/diskspace", "internal/effect", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
-	{"cmd/hyperkv/process", []string{"internal/accounts", "internal/cgroup", "engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/malloc", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},
+	{"cmd/hyperkv/process", []string{"internal/accounts", "engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/malloc", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
 	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "internal/redisfiles", "engine/snapshot", "engine/tiering",
 		"engine/embedded", "resp", "internal/config",
@@ -185,7 +185,7 @@ var allowed = []struct {
 	{"internal/progress", []string{"internal/quantity"}},
 	{"internal/replace", nil},
 	{"internal/shell", nil},
-	{"internal/processors", []string{"internal/clock"}},
+	{"internal/processors", []string{"internal/clock", "internal/cgroup"}},
 	{"internal/openfiles", nil},
 	{"internal/freeport", nil},
 	{"internal/uring", nil},
@@ -218,7 +218,7 @@ var allowed = []struct {
 	{"internal/xxh3", []string{"internal/longcopy"}},
 	{"internal/aof", []string{"internal/rdb", "resp"}},
 	// redis.conf is split into words as a client's line is.
-	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp"}},
+	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp", "internal/cgroup"}},
 	// The tools of tests know the protocol and nothing of what they test.
 	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring", "internal/backoff"}},
 	{"internal/clustertest", []string{"cmd/hyperkv/clustertools", "internal/client", "cmd/hyperkv/server", "internal/config", "internal/testkit", "internal/topology"}},
@@ -260,7 +260,7 @@ var doors = map[string]string{
 	"github.com/tinylib/msgp":                  "cmd/hyperkv/console/internal/decoding",
 	"github.com/spf13/cobra":                   "cmd/hyperkv",
 	"github.com/coreos/go-systemd/v22":         "cmd/hyperkv/process",
-	"github.com/KimMachineGun/automemlimit":    "internal/config",
+	"github.com/pbnjay/memory":                 "internal/config",
 	"github.com/klauspost/compress/zstd":       "persist/snapshot",
 	"github.com/klauspost/compress/gzip":       "persist/archive",
 	"filippo.io/age":                           "persist/archive",

@@ -1,10 +1,14 @@
 package config
 
 import (
-	"math"
+	"errors"
+	"io/fs"
+	"os"
 	"sync"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/pbnjay/memory"
+
+	"hyperkv/internal/cgroup"
 )
 
 // backendMemory is the default of max_memory with a storage backend. The other half is for the bound's margin and the page cache.
@@ -18,12 +22,13 @@ func (c *Config) defaultOf(k *Key) string {
 	return k.Default
 }
 
-// TotalMemory is the memory this process may use: the limit of its cgroup, or
-// else what the machine has.
-var TotalMemory = sync.OnceValues(func() (int64, error) {
-	total, err := memlimit.FromSystem()
-	if limit, cgroupErr := memlimit.FromCgroup(); cgroupErr == nil && limit > 0 && (err != nil || limit < total) {
-		total, err = limit, nil
+// TotalMemory is the memory this process may use: the lowest limit of its cgroups, or else what the machine has.
+var TotalMemory = sync.OnceValues(func() (int64, error) { return totalMemory(os.DirFS("/")) })
+
+func totalMemory(files fs.FS) (int64, error) {
+	machine := int64(memory.TotalMemory())
+	if machine == 0 {
+		return 0, errors.New("the system does not tell the size of its memory")
 	}
-	return int64(min(total, math.MaxInt64)), err
-})
+	return cgroup.LimitMemory(files, "proc/self", machine), nil
+}

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"io/fs"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
+
+	"hyperkv/internal/cgroup"
 )
 
 // cpusMax is how many CPUs a mask has room for.
@@ -64,24 +65,11 @@ func (m machine) physicalCoresFirst(cpus []int) []int {
 
 // quota is the lowest CPU quota, in cores, of the process's cgroup and its ancestors; 0 if there is none.
 func (m machine) quota() (cores float64) {
-	for line := range strings.Lines(m.text("proc/self/cgroup")) {
-		parts := strings.SplitN(strings.TrimSpace(line), ":", 3)
-		if len(parts) != 3 || parts[1] != "" && !slices.Contains(strings.Split(parts[1], ","), "cpu") {
-			continue
-		}
-		for dir := path.Join("/", parts[2]); ; dir = path.Dir(dir) {
-			version1, version2 := path.Join("sys/fs/cgroup/cpu", dir), path.Join("sys/fs/cgroup", dir)
-			limit := m.text(version2 + "/cpu.max")
-			if parts[1] != "" {
-				limit = m.text(version1+"/cpu.cfs_quota_us") + " " + m.text(version1+"/cpu.cfs_period_us")
-			}
-			var allowed, period float64
-			if n, _ := fmt.Sscan(limit, &allowed, &period); n == 2 && allowed > 0 && period > 0 && (cores == 0 || allowed/period < cores) {
-				cores = allowed / period
-			}
-			if dir == "/" {
-				break
-			}
+	for _, dir := range cgroup.Dirs(m.files, "proc/self", "cpu") {
+		limit := cmp.Or(m.text(dir+"/cpu.max"), m.text(dir+"/cpu.cfs_quota_us")+" "+m.text(dir+"/cpu.cfs_period_us")) // version 2 or 1
+		var allowed, period float64
+		if n, _ := fmt.Sscan(limit, &allowed, &period); n == 2 && allowed > 0 && period > 0 && (cores == 0 || allowed/period < cores) {
+			cores = allowed / period
 		}
 	}
 	return cores

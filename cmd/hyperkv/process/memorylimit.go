@@ -2,20 +2,11 @@ package process
 
 import (
 	"log/slog"
-	"os"
 	"strconv"
 
-	"hyperkv/internal/cgroup"
 	"hyperkv/internal/config"
 	"hyperkv/internal/quantity"
 )
-
-// unthrottledMemory is config.TotalMemory, or systemd's MemoryHigh if that is lower. Percentages ignore MemoryHigh, so that an
-// upgrade lowers no max_memory.
-func unthrottledMemory() (int64, error) {
-	total, err := config.TotalMemory()
-	return cgroup.LimitMemory(os.DirFS("/"), "proc/self", total), err
-}
 
 // watchMemoryLimit warns of a max_memory that the process cannot reach, now and after each change.
 func watchMemoryLimit(params *config.Params, total func() (int64, error), log *slog.Logger) {

@@ -113,7 +113,7 @@ func (p Process) runServer(ctx context.Context, cfg *config.Config, log *logs) e
 	loopCPUs, _ := cfg.PinnedCPUs()
 	ds.InterleaveOver(processors.MemoryNodes(loopCPUs))
 	params.OnChange("loglevel", log.setLevel)
-	watchMemoryLimit(params, unthrottledMemory, log.Logger)
+	watchMemoryLimit(params, config.TotalMemory, log.Logger)
 	params.Require("maxclients", connectionsFit(cfg))
 	pidFileInUse := false
 	if cfg.PIDFile != "" {
