@@ -269,6 +269,7 @@ var doors = map[string]string{
 	"github.com/klauspost/compress/s2":         "internal/s2block",
 	"github.com/HdrHistogram/hdrhistogram-go":  "bench",
 	"github.com/redis/go-redis/v9":             "examples",
+	"github.com/agnivade/levenshtein":          "internal/config",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
 }
 
