@@ -270,6 +270,7 @@ var doors = map[string]string{
 	"github.com/HdrHistogram/hdrhistogram-go":  "bench",
 	"github.com/redis/go-redis/v9":             "examples",
 	"github.com/agnivade/levenshtein":          "internal/config",
+	"github.com/rivo/uniseg":                   "cmd/hyperkv/top",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
 }
 

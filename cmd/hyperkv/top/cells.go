@@ -2,35 +2,19 @@ package top
 
 import (
 	"strings"
-	"unicode"
+
+	"github.com/rivo/uniseg"
 )
 
-// cellsOf is how many cells of a terminal a character takes.
-func cellsOf(r rune) int {
-	switch {
-	case r < 0x300:
-		return 1
-	case unicode.In(r, unicode.Mn, unicode.Me):
-		return 0
-	case r >= 0x1100 && r <= 0x115f, r >= 0x2e80 && r <= 0xa4cf, r >= 0xac00 && r <= 0xd7a3, r >= 0xf900 && r <= 0xfaff,
-		r >= 0xff00 && r <= 0xff60, r >= 0x1f300 && r <= 0x1faff, r >= 0x20000 && r <= 0x3fffd: // East Asian scripts, emoji
-		return 2
-	}
-	return 1
-}
+// cells is how many cells of a terminal a text takes.
+func cells(text string) int { return uniseg.StringWidth(text) }
 
-func cells(text string) (n int) {
-	for _, r := range text {
-		n += cellsOf(r)
-	}
-	return n
-}
-
-// split cuts a text behind so many cells.
+// split cuts a text behind so many cells, and never inside a grapheme cluster.
 func split(text string, width int) (head, tail string) {
-	for i, r := range text {
-		if width -= cellsOf(r); width < 0 {
-			return text[:i], text[i:]
+	for clusters := uniseg.NewGraphemes(text); clusters.Next(); {
+		if width -= clusters.Width(); width < 0 {
+			at, _ := clusters.Positions()
+			return text[:at], text[at:]
 		}
 	}
 	return text, ""
@@ -57,7 +41,10 @@ func fit(text string, width int) string {
 // wrap makes at least one line of it.
 func wrap(text string, width int) (lines []string) {
 	for {
-		head, tail := split(text, max(width, 2))
+		head, tail := split(text, width)
+		if head == "" { // the line is too narrow for one character
+			head, tail, _, _ = uniseg.FirstGraphemeClusterInString(text, -1)
+		}
 		if lines, text = append(lines, head), tail; text == "" {
 			return lines
 		}
