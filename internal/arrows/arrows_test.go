@@ -271,6 +271,7 @@ var doors = map[string]string{
 	"github.com/redis/go-redis/v9":             "examples",
 	"github.com/agnivade/levenshtein":          "internal/config",
 	"github.com/rivo/uniseg":                   "cmd/hyperkv/top",
+	"github.com/youmark/pkcs8":                 "internal/tlsconfig",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
 }
 

@@ -111,11 +111,7 @@ func readKey(path, password string) (crypto.Signer, error) {
 		if !strings.HasSuffix(b.Type, "PRIVATE KEY") {
 			continue
 		}
-		der, err := decrypt(b, password)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
-		key, err := parseKey(der)
+		key, err := decryptKey(b, password)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
@@ -135,6 +131,10 @@ func parseKey(der []byte) (crypto.Signer, error) {
 	if err != nil {
 		return nil, err
 	}
+	return signerOf(key)
+}
+
+func signerOf(key any) (crypto.Signer, error) {
 	if signer, ok := key.(crypto.Signer); ok {
 		return signer, nil
 	}

@@ -3,6 +3,7 @@ package tlsconfig_test
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"net"
 	"net/url"
 	"os"
@@ -113,7 +114,36 @@ func TestEncryptedKeys(t *testing.T) {
 	f("pkcs8", "-topk8", "-iter", "8")
 	f("pkcs8", "-topk8", "-iter", "1", "-v2", "aes-128-cbc", "-v2prf", "hmacWithSHA1")
 	f("pkcs8", "-topk8", "-iter", "1", "-v2", "des3")
+	f("pkcs8", "-topk8", "-iter", "1", "-v2", "aes-192-cbc", "-v2prf", "hmacWithSHA512")
+	f("pkcs8", "-topk8", "-scrypt", "-scrypt_N", "2")
 	f("ec", "-aes256")
+}
+
+// No damage to an encrypted key ends the process, which may be loading the key for CONFIG SET.
+func TestDamagedEncryptedKeys(t *testing.T) {
+	testkit.Program(t, "openssl")
+	id := testkit.NewAuthority(t, "authority").Sign("server")
+	der, err := exec.Command("openssl", "pkcs8", "-topk8", "-iter", "1", "-in", id.KeyFile, "-outform", "DER", "-passout", "pass:secret").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	path, said := filepath.Join(t.TempDir(), "key"), ""
+	for at := range der {
+		der[at]--
+		if err := os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: der}), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		der[at]++
+		s := &tlsconfig.Settings{Serve: true, Clients: "no", Own: tlsconfig.Pair{CertFile: id.CertFile, KeyFile: path, Password: "secret"}}
+		if _, err := s.Load(); err != nil {
+			said += err.Error()
+		}
+	}
+	for _, want := range []string{"the encrypted key is damaged", "openssl pkcs8 -topk8"} {
+		if !strings.Contains(said, want) {
+			t.Errorf("no error has %q", want)
+		}
+	}
 }
 
 func TestCiphersAndProtocols(t *testing.T) {
