@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"hyperkv/bench/internal/numfmt"
+	"hyperkv/internal/textenc"
 )
 
 // A Trace is a sequence of requests to a cache, read from a file or drawn. Keys are
@@ -73,18 +74,18 @@ func readTrace(r io.Reader, linesMax int) (Trace, error) {
 	if err != nil {
 		return Trace{}, err
 	}
-	lines := bufio.NewScanner(text)
+	lines := bufio.NewScanner(textenc.NewReader(text, textenc.Encoding{}))
 	lines.Buffer(nil, traceLineBytesMax)
 	t := Trace{kind: TraceFile}
 	numbers := map[[16]byte]uint32{} // by digest: long keys take no more memory than short ones
 	line := 1
 	for ; lines.Scan(); line++ {
-		key := bytes.TrimSpace(bytes.TrimPrefix(lines.Bytes(), []byte("\ufeff")))
+		key := bytes.TrimSpace(lines.Bytes())
 		switch {
 		case line > linesMax:
 			return Trace{}, fmt.Errorf("it has more than %s lines: take its beginning", numfmt.Thousands(float64(linesMax)))
 		case bytes.IndexByte(key, 0) >= 0:
-			return Trace{}, fmt.Errorf("line %d is binary or UTF-16: a trace is text with one key per line", line)
+			return Trace{}, fmt.Errorf("line %d is binary, or UTF-16 without a byte order mark: a trace is text with one key per line", line)
 		case len(key) == 0:
 			continue
 		}

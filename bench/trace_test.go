@@ -68,7 +68,8 @@ func TestReadTrace(t *testing.T) {
 	f("", "it has no keys")
 	f("\ufeff\n\n", "it has no keys")
 	f("1,a\n2,a\n", "no key comes twice")
-	f("\xff\xfea\x00\n\x00", "line 1 is binary or UTF-16")
+	f("\xff\xfea\x00\n\x00a\x00", "1 [0 0]")
+	f("a\x00\n\x00", "line 1 is binary, or UTF-16")
 	f("a\n"+strings.Repeat("b", 5000), "line 2 is longer than 4096 bytes")
 	f(strings.Repeat("\n", 7), "it has more than 6 lines")
 }

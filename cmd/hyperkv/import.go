@@ -159,7 +159,7 @@ func (f *importFlags) addRecords(flags *pflag.FlagSet) {
 	flags.StringVar(&f.records.Type, "type", "", "Type of the keys: hash or json. Default: json if the source has JSON, else hash.")
 	flags.StringVar(&f.records.Separator, "separator", "", "Separator of CSV: a character, or tab. Default: detected.")
 	flags.StringVar(&f.records.Quoting, "quoting", "", "Quotes in CSV: csv if they enclose cells, none if they are plain text. Default: csv, unless in doubt.")
-	flags.StringVar(&f.records.Encoding, "encoding", "", "Encoding of files that are not valid UTF-8 or UTF-16: windows-1252.")
+	flags.StringVar(&f.records.Encoding, "encoding", "", "Encoding of files without a byte order mark, such as windows-1252, shift_jis or utf-16le. Default: utf-8.")
 }
 
 // addFrom adds the flags of the server that has the data, which are named as those of the other with "from-".

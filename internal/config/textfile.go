@@ -1,14 +1,13 @@
 package config
 
 import (
-	"bufio"
 	"bytes"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 
-	"golang.org/x/text/encoding/unicode"
+	"hyperkv/internal/textenc"
 )
 
 // fileBytesMax bounds every file that is read here.
@@ -48,19 +47,12 @@ func ReadText(path string, bytesMax int64) ([]byte, error) {
 	return text, nil
 }
 
-// decodeText gives a text without byte-order mark, with lines that end in \n. UTF-16 becomes UTF-8;
+// decodeText gives a text without byte order mark, with lines that end in \n. UTF-16 with a mark becomes UTF-8;
 // bytes of any other encoding stay what they are, since a password may be made of them. It is not ok
-// when there are NUL bytes.
+// when there are NUL bytes, or the UTF-16 is damaged.
 func decodeText(data []byte) (text []byte, ok bool) {
-	if endian, ok := utf16Order(data); ok {
-		decoded, err := unicode.UTF16(endian, unicode.UseBOM).NewDecoder().Bytes(data)
-		if err != nil {
-			return nil, false
-		}
-		data = decoded
-	}
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
-	if bytes.IndexByte(data, 0) >= 0 {
+	data, err := textenc.Decode(data)
+	if err != nil || bytes.IndexByte(data, 0) >= 0 {
 		return nil, false
 	}
 	data = bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
@@ -68,30 +60,4 @@ func decodeText(data []byte) (text []byte, ok bool) {
 		data = bytes.ReplaceAll(data, []byte("\r"), []byte("\n"))
 	}
 	return data, true
-}
-
-// TextReader is decodeText for a file of any length. It leaves the ends of lines and NUL bytes as they are.
-func TextReader(file io.Reader) io.Reader {
-	r := bufio.NewReader(file)
-	head, _ := r.Peek(2) // the next read has the error
-	if endian, ok := utf16Order(head); ok {
-		return unicode.UTF16(endian, unicode.UseBOM).NewDecoder().Reader(r)
-	}
-	if head, _ = r.Peek(3); string(head) == "\ufeff" {
-		_, _ = r.Discard(len(head))
-	}
-	return r
-}
-
-// utf16Order finds UTF-16 by its mark, or by the zero bytes that it puts beside ASCII letters.
-func utf16Order(data []byte) (unicode.Endianness, bool) {
-	switch {
-	case len(data) < 2 || len(data)%2 != 0:
-		return unicode.LittleEndian, false
-	case data[0] == 0xff && data[1] == 0xfe, data[0] != 0 && data[1] == 0:
-		return unicode.LittleEndian, true
-	case data[0] == 0xfe && data[1] == 0xff, data[0] == 0 && data[1] != 0:
-		return unicode.BigEndian, true
-	}
-	return unicode.LittleEndian, false
 }

@@ -26,7 +26,6 @@ func written(t testing.TB, text string) map[string]string {
 	return map[string]string{
 		"as it is": text, "mark": "\ufeff" + text, "CRLF": windows, "mark, CRLF": "\ufeff" + windows, "CR": strings.ReplaceAll(text, "\n", "\r"),
 		"UTF-16LE, mark": utf16(t, unicode.LittleEndian, unicode.UseBOM, windows), "UTF-16BE, mark": utf16(t, unicode.BigEndian, unicode.UseBOM, text),
-		"UTF-16LE": utf16(t, unicode.LittleEndian, unicode.IgnoreBOM, windows), "UTF-16BE": utf16(t, unicode.BigEndian, unicode.IgnoreBOM, text),
 	}
 }
 
@@ -72,6 +71,7 @@ func TestFilesThatAreNoText(t *testing.T) {
 		}
 	}
 	f("x.yaml", "port: 1\x00\n", "x.yaml: the configuration file is no text, since it has NUL bytes: save it as UTF-8")
+	f("y.conf", utf16(t, unicode.LittleEndian, unicode.IgnoreBOM, "port 1\n"), "y.conf: the configuration file is no text, since it has NUL bytes: save it as UTF-8")
 	f("x.conf", "\xff\xfep\x00o\x00r", "x.conf: the configuration file is no text, since it has NUL bytes: save it as UTF-8")
 
 	if got := mistakes(t, Options{Settings: map[string]string{"auth_password_file": conf(t, "empty", "\ufeff\r\n")}}); !strings.HasSuffix(got[0], "is empty") {

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"hyperkv/cmd/hyperkv/watch"
+	"hyperkv/internal/textenc"
 	"hyperkv/resp"
 )
 
@@ -64,7 +65,11 @@ func (s *session) isCommand(name string) bool {
 func splitText(q pastedText, isCommand func(name string) bool) (commands pastedCommands, err error) {
 	database, copiedSession := strconv.Itoa(q.Database), false
 	inTransaction, databaseAtMulti := q.Multi == nil || *q.Multi, database
-	lines := lineBreak.Split(strings.TrimPrefix(q.Text, "\ufeff"), -1)
+	text, err := textenc.Decode([]byte(q.Text))
+	if err != nil {
+		return pastedCommands{}, err
+	}
+	lines := lineBreak.Split(string(text), -1)
 	if err := joinContinued(lines, isCommand); err != nil {
 		return pastedCommands{}, err
 	}

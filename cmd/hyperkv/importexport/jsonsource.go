@@ -9,11 +9,10 @@ import (
 	"io"
 	"os"
 	"strings"
-	"unicode/utf8"
 
-	"hyperkv/internal/config"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/search/lexicon"
+	"hyperkv/internal/textenc"
 	"hyperkv/migrate"
 )
 
@@ -57,7 +56,7 @@ func firstMark(path string) byte {
 		return 0
 	}
 	defer file.Close()
-	head, _ := io.ReadAll(io.LimitReader(config.TextReader(file), jsonHeadBytes)) // Copy reports an error
+	head, _ := io.ReadAll(io.LimitReader(textenc.NewReader(file, textenc.Encoding{}), jsonHeadBytes)) // Copy reports an error
 	if head = bytes.TrimSpace(head); len(head) == 0 {
 		return 0
 	}
@@ -78,7 +77,7 @@ func (s *jsonSource) Copy(ctx context.Context, t migrate.Target) error {
 	}
 	defer file.Close()
 	s.r.progress.Expect(s.size)
-	lines := &lineCounter{Reader: config.TextReader(s.r.progress.Reader(file))}
+	lines := &lineCounter{Reader: textenc.Checked(textenc.NewReader(s.r.progress.Reader(file), textenc.Encoding{}))}
 	decoder, encoder := json.NewDecoder(lines), newValueEncoder()
 	inArray := firstMark(s.path) == '['
 	if inArray {
@@ -96,6 +95,8 @@ func (s *jsonSource) Copy(ctx context.Context, t migrate.Target) error {
 		var text json.RawMessage
 		if err := decoder.Decode(&text); err == io.EOF {
 			return s.checkEnd(file, records, encoder.openExports)
+		} else if errors.Is(err, textenc.ErrInvalid) || errors.Is(err, textenc.ErrNUL) {
+			return fmt.Errorf(`%s:%d: the record is not UTF-8: save the file as UTF-8, and write other bytes as {"base64": string}`, s.path, lines.lineAt(lines.read))
 		} else if err != nil {
 			return fmt.Errorf("%s:%d: the record is no JSON: %w", s.path, line, err)
 		}
@@ -138,9 +139,6 @@ const databaseMax = 1<<16 - 1
 
 // encodeRecord checks a record, and returns what hands it to a target. That is valid until the next record.
 func (e *valueEncoder) encodeRecord(text []byte) (hand func(migrate.Target) error, err error) {
-	if !utf8.Valid(text) { // encoding/json would replace the bytes without a word
-		return nil, errors.New(`the record is not UTF-8: save the file as UTF-8, and write other bytes as {"base64": string}`)
-	}
 	var r jsonRecord
 	if err := decodeStrictly(text, &r); err != nil {
 		return nil, err

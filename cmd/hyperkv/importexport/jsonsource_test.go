@@ -63,7 +63,7 @@ func TestJSONAsEditorsSaveIt(t *testing.T) {
 	for name, text := range map[string]string{
 		"as written": exportedRecords, "with a mark and CRLF": "\ufeff" + strings.ReplaceAll(exportedRecords, "\n", "\r\n"), "with CR": strings.ReplaceAll(exportedRecords, "\n", "\r"),
 		"with blank lines": "\n \n" + strings.ReplaceAll(exportedRecords, "\n", " \n\n"), "without the last line end": strings.TrimSpace(exportedRecords),
-		"UTF-16": string(inUTF16(binary.LittleEndian, "\ufeff"+exportedRecords)), "UTF-16 without a mark": string(inUTF16(binary.BigEndian, exportedRecords)),
+		"UTF-16":            string(inUTF16(binary.LittleEndian, "\ufeff"+exportedRecords)),
 		"an indented array": indented.String(),
 		"other spellings":   strings.NewReplacer("4000000000000,", "4e12,", `"7",`, "7,", "1.5", `"1.5"`, `"list","v`, `"LIST","v`, "😀", `\ud83d\ude00`).Replace(exportedRecords),
 	} {

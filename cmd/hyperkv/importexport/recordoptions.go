@@ -2,6 +2,7 @@ package importexport
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 
 	"hyperkv/cmd/hyperkv/importexport/internal/records"
 	"hyperkv/internal/rdb"
+	"hyperkv/internal/textenc"
 	"hyperkv/persist/archive"
 	"hyperkv/persist/datadir"
 )
@@ -30,7 +32,7 @@ type RecordOptions struct {
 	Index string
 	// Type is "hash" or "json". The default is "json" if a source has JSON.
 	Type string
-	// Separator is a character or "tab". Encoding is "utf-8" or "windows-1252".
+	// Separator is a character or "tab". Encoding is a name such as "windows-1252".
 	Separator, Encoding string
 	// Quoting is "csv" or "none".
 	Quoting string
@@ -117,12 +119,9 @@ func (o *RecordOptions) reading(r reporter) (records.Options, error) {
 	default:
 		return how, fmt.Errorf("--quoting %q is neither csv nor none", o.Quoting)
 	}
-	switch strings.ReplaceAll(strings.ToLower(o.Encoding), "-", "") {
-	case "", "utf8", "utf16":
-	case "windows1252", "cp1252", "latin1", "iso88591":
-		how.Windows1252 = true
-	default:
-		return how, fmt.Errorf("--encoding %q is neither utf-8 nor windows-1252: convert the file to UTF-8, as with iconv", o.Encoding)
+	var known bool
+	if how.Encoding, known = textenc.Lookup(cmp.Or(o.Encoding, "utf-8")); !known {
+		return how, fmt.Errorf("--encoding %q is unknown: it takes names such as utf-8, utf-16le, windows-1252, iso-8859-2, shift_jis and gbk", o.Encoding)
 	}
 	return how, nil
 }
@@ -223,6 +222,9 @@ func isExport(in *records.Input, inDoubt bool) bool {
 		return inDoubt
 	}
 	head, _ := io.ReadAll(io.LimitReader(text, headBytes)) // a reading reports the error
+	if bytes.IndexByte(head[:min(len(head), 2)], 0) >= 0 { // UTF-16 without a byte order mark, which needs --encoding
+		return false
+	}
 	decoder := json.NewDecoder(bytes.NewReader(bytes.TrimLeft(head, "[ \t\r\n")))
 	if brace, _ := decoder.Token(); brace != json.Delim('{') {
 		return inDoubt

@@ -121,18 +121,21 @@ func TestRecordsOfCSVAsPeopleSaveIt(test *testing.T) {
 	}
 	for _, content := range []string{
 		plain, "\ufeff" + with("\n", "\r\n"), with("\n", "\r"), strings.TrimSpace(plain), gzipped(plain), with(",", ";"), with(",", "\t"), with(",", "|"),
-		asUTF16(binary.LittleEndian, "\ufeff"+with(",", "\t")), asUTF16(binary.BigEndian, plain), "sep=;\r\n" + with(",", ";"), "\ufeffsep=~\n" + with(",", "~"),
-		"\n \n" + with("\n", "\n\n,,\n"), with("\n", ",,\n"), with("price\n", "price,,\n"), with("id,name,price", `"ID", name , "price" `), with("007", `"007"`),
+		asUTF16(binary.LittleEndian, "\ufeff"+with(",", "\t")), with(",", ", "), "sep=;\r\n" + with(",", ";"), "\ufeffsep=~\n" + with(",", "~"),
+		"\n \n" + with("\n", "\n\n,,\n"), with("\n", ",,\n"), with("price\n", "price,,\n"), with("id,name,price", `"ID", name , "price"`), with("007", `"007"`),
 	} {
 		f(content, RecordOptions{})
 	}
 	f(with("é €", "\xe9 \x80"), RecordOptions{Encoding: "windows-1252"})
 	f("\ufeff"+plain, RecordOptions{Encoding: "windows-1252"})
+	f(asUTF16(binary.BigEndian, plain), RecordOptions{Encoding: "UTF-16BE"})
 	f(with(",", ":"), RecordOptions{Separator: ":"})
 
-	t.load("b.csv", "id;text;n\n1;\"a\r\nb;\";1,5\n2; 5\" disk ;2,5\n", RecordOptions{})
-	t.value("a\r\nb;", "HGET", "b:1", "text")
-	t.value(` 5" disk `, "HGET", "b:2", "text")
+	t.load("b.csv", "id;text;n\n1;\"a\r\nb;\";1,5\n2; disk ;2,5\n", RecordOptions{})
+	t.value("a\nb;", "HGET", "b:1", "text")
+	t.value(" disk ", "HGET", "b:2", "text")
+	t.load("b.csv", "id;name, full;n\n1;\"a\";2\n", RecordOptions{})
+	t.value("a", "HGET", "b:1", "name, full")
 	t.load("b.csv", ",a\n0,x\n", RecordOptions{})
 	t.value("0", "HGET", "b:1", "column1")
 	t.load("My {books}.tsv.gz", gzipped("*a\tb\nx\ty\n"), RecordOptions{ID: []string{"b", "*a", "#"}})
@@ -201,7 +204,7 @@ func TestRecordsOfAFolder(test *testing.T) {
 	add("e.json", "{}\n{}")
 	t.contains(load(), "e.json:2: a JSON file in a folder must be one object")
 	add("a.md", "a\ncaf\xe9")
-	t.contains(load(), "a.md:2: the byte 0xE9 is not UTF-8")
+	t.contains(load(), "a.md:2: the line is not valid in the encoding")
 	add("dump.rdb", "REDIS0003\xff")
 	t.contains(t.run(ImportOptions{Flush: true}, dir), "has no manifest")
 }
@@ -221,12 +224,14 @@ func TestRecordsThatAreWrongNameTheirLineAndChangeNothing(test *testing.T) {
 	f("b.csv", "Report,,\nid,a,b\n1,x,y\n", "remove any title")
 	f("b.csv", "id,a\n1,\"x\n2,y\n", "b.csv:2: the quote that opens cell 2 is never closed")
 	f("b.csv", "id,a\n1,\"x\"y\n", "b.csv:2: cell 2 goes on")
+	f("b.csv", "sep=;\r\nid;a\r\r1;5\" disk\n", "b.csv:4: cell 2 has a quote, but does not begin with one")
+	f("b.csv", "id,a\n1,x\n\ufeffid,a\n", "b.csv:3: the row repeats the header")
 	f("b.csv", "id,a\n1,x\n2,y\n1,z\n", `b.csv:4: the key "b:1" is also that of `)
 	f("b.csv", "id,a\n1,x\n ,y\n", `b.csv:3: the key column "id" is empty`)
 	f("b.csv", "id,a,a\n1,x,y\n", `b.csv:1: columns 2 and 3 are both named "a"`)
 	f("b.csv", "id,,a\n1,,y\n2,x,y\n", "b.csv:3: column 2 has the value")
 	f("b.csv", "id,a\n1,x\nid,a\n", "b.csv:3: the row repeats the header")
-	f("b.csv", "id,a\n1,\"x\ncaf\xe9\"\n", "b.csv:3: the byte 0xE9 is not UTF-8")
+	f("b.csv", "id,a\n1,\"x\ncaf\xe9\"\n", "b.csv:3: the line is not valid in the encoding")
 	f("b.csv", "a;b,c\n1;2,3\n", "b.csv:1: both ',' and ';'")
 	f("b.csv", "1,x\n2,y\n", "looks like data")
 	f("b.csv", "id,a\n", "has no records")
@@ -234,13 +239,17 @@ func TestRecordsThatAreWrongNameTheirLineAndChangeNothing(test *testing.T) {
 	f("b.csv", "PK\x03\x04", "save the sheet as CSV")
 	f("b.csv.gz", gzipped("id,a\n1,x\n")[:20], "cut short")
 	f("b.jsonl", "{\"id\":1}\n\n{\"id\":2,}\n", "b.jsonl:3: the record is not valid JSON: trailing comma")
+	f("b.json", "[{\"id\":1},\r{\"id\":\rNaN}]", "b.json:2: the record is not valid JSON: expected value in line 3")
+	f("b.json", "[{\"id\":1},]", "b.json:1: a comma may only stand between two records of an array")
+	f("b.jsonl", "{\"id\":1},\n{\"id\":2}", "a comma may only stand between two records of an array")
 	f("b.jsonl", "{\"id\":1}\n{\"id\":2\n{\"id\":3}\n", "b.jsonl:2: the record is not valid JSON")
 	f("b.jsonl", "{\"id\":1}\n{\"a\":2}\n", `b.jsonl:2: the record has no member "id"`)
 	f("b.jsonl", "{\"id\":1}\n{\"id\":\"1\"}\n", "b.jsonl:2: the key")
 	f("b.jsonl", `{"id":null}`, "is empty")
 	f("b.jsonl", `{"id":1,"a":{"b":1,"b":2}}`, `two members named "b"`)
 	f("b.jsonl", `{"id":1,"a":`+strings.Repeat("[", 1<<16), "recursion limit")
-	f("b.json", "[{\"id\":1},\n7]", "b.json:2: a record must be a JSON object")
+	f("b.jsonl", `{"id":1,"a":`+strings.Repeat("[", 1000)+strings.Repeat("]", 1000)+"}", "recursion limit")
+	f("b.json", "[{\"id\":1},\n7]", "b.json:2: a record must be a JSON object, but this one is a JSON number")
 	f("b.json", "[{\"id\":1},\n", "the array has no end")
 	f("b.rdb.gz", gzipped("REDIS0003\xff"), "neither an RDB file")
 	with(RecordOptions{ID: []string{"isbn"}}, "b.csv", "id,a\n1,x\n", `no column "isbn" for the key: --id takes one of "id", "a"`)
@@ -250,7 +259,7 @@ func TestRecordsThatAreWrongNameTheirLineAndChangeNothing(test *testing.T) {
 	with(RecordOptions{Type: "hash"}, "b.jsonl", `{"a":null}`, "a hash cannot be empty")
 	with(RecordOptions{Type: "set"}, "b.csv", "id\n1\n", "neither hash nor json")
 	with(RecordOptions{Separator: "ab"}, "b.csv", "id\n1\n", "one ASCII character")
-	with(RecordOptions{Encoding: "koi8"}, "b.csv", "id\n1\n", "iconv")
+	with(RecordOptions{Encoding: "ebcdic"}, "b.csv", "id\n1\n", `--encoding "ebcdic" is unknown`)
 
 	numbered := writeSource(test, "b.csv", "a\nx\n")
 	t.contains(t.run(ImportOptions{Replace: true}, numbered), "--replace would overwrite keys by their numbers")

@@ -1,6 +1,7 @@
 package importexport
 
 import (
+	"encoding/binary"
 	"os"
 	"path/filepath"
 	"strings"
@@ -49,25 +50,34 @@ func TestRecordsWithoutSpacesAreProseOrTags(test *testing.T) {
 	f("NUMERIC", "@c:[5 5]", " 5 ", ".5", "-.5e1")
 }
 
-func TestRecordsInUTF8SurviveAnotherEncoding(test *testing.T) {
+func TestRecordsAreInTheNamedOrMarkedEncoding(test *testing.T) {
 	t := newRecordTest(test)
 	ansi := RecordOptions{Encoding: "windows-1252"}
 	const lake = "Zürich’s lake"
-	dir := t.folder(map[string]string{"old.txt": "caf\xe9", "new.md": lake, "marked.md": "\ufeff" + lake, "new.md.gz": gzipped(lake)})
+	dir := t.folder(map[string]string{"old.txt.gz": gzipped("caf\xe9"), "marked.md": "\ufeff" + lake, "unmarked.md": "é"})
 	t.contains(t.run(ImportOptions{Records: ansi}, dir), "<nil>")
-	t.value("café", "HGET", "n:old.txt", "text")
-	for _, name := range []string{"new.md", "marked.md", "new.md.gz"} {
-		t.value(lake, "HGET", "n:"+name, "text")
+	t.value("café", "HGET", "n:old.txt.gz", "text")
+	t.value(lake, "HGET", "n:marked.md", "text")
+	t.value("Ã©", "HGET", "n:unmarked.md", "text")
+
+	// The second byte of this character is a backslash.
+	t.load("b.jsonl", "{\"id\":1,\"a\":\"\x95\\\"}", RecordOptions{Encoding: "Shift_JIS"})
+	t.value(`"表"`, "JSON.GET", "b:1", "a")
+
+	refuses := func(name, content string, o RecordOptions, line string) {
+		t.Helper()
+		t.refuses(name, content, o, name+line)
+		t.refuses(name, content, o, "--encoding")
 	}
-	long := "id,a\n1," + strings.Repeat("x", 1<<17) + "\n2,"
-	t.load("b.csv", long+lake, ansi)
-	t.value(lake, "HGET", "b:2", "a")
-	t.contains(t.said, "is read as UTF-8")
-	t.load("b.csv", long+"\x84Gru\xdf\x93", ansi)
-	t.value("„Gruß“", "HGET", "b:2", "a")
-	t.contains(t.said, "b.csv:3: a part of the line could be UTF-8")
-	t.refuses("b.csv", "id,a\r\n1,é\r\n2,\xe9", ansi, "b.csv:3: the line is not UTF-8, but line 2 is")
-	t.refuses("b.csv", "\ufeffid,a\n1,\xe9\n", ansi, "b.csv:2: the line is not UTF-8, but the file begins with the byte order mark")
+	refuses("b.csv", "id,a\r1,"+strings.Repeat("x", 1<<17)+"\r2,\xe9", RecordOptions{}, ":3: ")
+	refuses("b.csv", "\ufeffid,a\n1,\xe9\n", ansi, ":2: ")
+	refuses("b.csv", "id,a\n1,x\n2,\x81\n", RecordOptions{Encoding: "shift_jis"}, ":3: ")
+	refuses("b.csv", asUTF16(binary.LittleEndian, "\ufeffid,a\n1,")+"\x00\xd8x\x00", RecordOptions{}, ":2: ")
+	refuses("b.jsonl", "{\"id\":1}\n{\"id\":\"\xe9\"}", RecordOptions{}, ":2: ")
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		refuses("b.csv", asUTF16(order, "id,a\n1,x\n"), RecordOptions{}, ":1: ")
+		refuses("b.jsonl", asUTF16(order, `{"id":1}`), RecordOptions{}, ":1: ")
+	}
 }
 
 func TestRecordsWhoseQuotesAreText(test *testing.T) {

@@ -2,14 +2,12 @@ package browse
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
-	"unicode/utf16"
 
 	"hyperkv/internal/quantity"
+	"hyperkv/internal/textenc"
 	"hyperkv/resp"
 )
 
@@ -72,16 +70,9 @@ func (l leader) editDocument(q *EditRequest) error {
 // withoutBOM returns the text of a file that may begin with a byte order mark, in UTF-8. Damaged UTF-16 stays as it is, and
 // the server refuses it.
 func withoutBOM(file []byte) string {
-	for mark, order := range map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian} {
-		if rest, marked := bytes.CutPrefix(file, []byte(mark)); marked && len(rest)%2 == 0 {
-			units := make([]uint16, len(rest)/2)
-			for i := range units {
-				units[i] = order.Uint16(rest[2*i:])
-			}
-			if runes := utf16.Decode(units); slices.Equal(utf16.Encode(runes), units) {
-				return string(runes)
-			}
-		}
+	text, err := textenc.Decode(file)
+	if err != nil {
+		return string(file)
 	}
-	return string(bytes.TrimPrefix(file, []byte("\ufeff")))
+	return string(text)
 }

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"unicode/utf8"
+
+	"hyperkv/internal/textenc"
 )
 
 const jsonSpace = " \t\r\n"
@@ -12,8 +14,8 @@ const jsonSpace = " \t\r\n"
 // writeJSON indents JSON. It copies the tokens, so numbers keep their digits and objects their order. json.Indent would hold
 // the whole text.
 func writeJSON(w *window, value []byte) error {
-	value = bytes.TrimPrefix(value, []byte("\ufeff"))
-	if !utf8.Valid(value) {
+	value, err := textenc.Decode(value)
+	if err != nil || !utf8.Valid(value) {
 		return errors.New("invalid UTF-8")
 	}
 	if !json.Valid(value) {

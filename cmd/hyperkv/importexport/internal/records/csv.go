@@ -4,11 +4,14 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/csv"
+	"errors"
 	"io"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 )
 
 // Quoting says what a quote at the start of a cell means.
@@ -25,83 +28,118 @@ const (
 
 const quotingHint = "If the file's quotes are plain text, as in a database dump, pass --quoting none"
 
-// A csvReader splits a text into rows. Unlike encoding/csv, it bounds a row, takes CR as a line end, and keeps the line breaks of
-// a quoted cell as they are.
+// A csvReader splits a text into rows. encoding/csv reads the text through the csvReader, which bounds the cells of a row.
 type csvReader struct {
-	*scanner
+	lines     *lineReader
 	separator byte
-	cell      []byte
-	cells     []string
 	quoting   Quoting
-	// hasQuoted reports whether a cell of the last row was in quotes.
-	hasQuoted bool
+	rows      *csv.Reader   // nil with QuotingNone
+	unquoted  *bufio.Reader // only with QuotingNone
+	cells     []string
+	seen      rowText
+}
+
+// A rowText is what Read has seen of the current row.
+type rowText struct {
+	start               Place
+	hasQuoted, inQuotes bool
+	// separators counts those outside quotes, and spaced those of them that a space follows.
+	separators, spaced int
+	last               byte
+}
+
+// errOpenQuote is in the error for a text that ends inside quotes.
+var errOpenQuote = errors.New("is never closed")
+
+func newCSVReader(lines *lineReader, separator byte, quoting Quoting) *csvReader {
+	r := &csvReader{lines: lines, separator: separator, quoting: quoting}
+	if quoting == QuotingNone {
+		r.unquoted = bufio.NewReader(r)
+		return r
+	}
+	r.rows = csv.NewReader(r)
+	r.rows.Comma, r.rows.FieldsPerRecord, r.rows.ReuseRecord = rune(separator), -1, true
+	return r
+}
+
+func (r *csvReader) Read(p []byte) (int, error) {
+	n, err := r.lines.Read(p)
+	s := &r.seen
+	if s.start.Line == 0 && n > 0 && p[0] != '\n' { // encoding/csv skips empty lines
+		s.start = r.lines.place
+	}
+	for _, c := range p[:n] {
+		switch {
+		case c == '"' && r.quoting != QuotingNone:
+			s.hasQuoted, s.inQuotes = true, !s.inQuotes
+		case s.inQuotes:
+		case c == r.separator:
+			s.separators++
+		case c == ' ' && s.last == r.separator:
+			s.spaced++
+		}
+		s.last = c
+	}
+	if s.separators >= columnsMax {
+		return 0, s.start.Errorf("the row has more than %d cells", columnsMax)
+	}
+	return n, err
+}
+
+// firstRow is row for the header. If a space follows each of the header's separators, as in "id, name", such spaces are no part of
+// any value.
+func (r *csvReader) firstRow() (cells []string, start Place, err error) {
+	if r.rows == nil || unicode.IsSpace(rune(r.separator)) { // TrimLeadingSpace would drop empty cells
+		return r.row()
+	}
+	r.rows.TrimLeadingSpace = true
+	cells, start, err = r.row()
+	r.rows.TrimLeadingSpace = r.seen.spaced > 0 && r.seen.spaced == r.seen.separators
+	return cells, start, err
 }
 
 // row returns the next row that is not blank, or io.EOF. The cells are valid until the next call.
 func (r *csvReader) row() (cells []string, start Place, err error) {
-	for more := true; more; {
-		start = r.place
-		if more, err = r.line(start); err != nil {
-			return nil, start, err
-		}
-		if slices.ContainsFunc(r.cells, isFilled) {
-			return r.cells, start, nil
+	for {
+		r.lines.size, r.seen = 0, rowText{}
+		if r.cells, err = r.next(); err != nil {
+			return nil, r.seen.start, r.explain(err)
+		} else if slices.ContainsFunc(r.cells, isFilled) {
+			return r.cells, r.seen.start, nil
 		}
 	}
-	return nil, start, io.EOF
+}
+
+func (r *csvReader) next() ([]string, error) {
+	if r.rows != nil {
+		return r.rows.Read()
+	}
+	line, err := r.unquoted.ReadString('\n')
+	if err == io.EOF && line != "" {
+		err = nil
+	}
+	return strings.Split(strings.TrimSuffix(line, "\n"), string(rune(r.separator))), err
+}
+
+// explain turns an error of next into a message.
+func (r *csvReader) explain(err error) error {
+	start, cell := cmp.Or(r.seen.start, r.lines.place), len(r.cells)+1
+	switch {
+	case err == errLong && r.seen.inQuotes:
+		return start.Errorf("the row is %w: is a quote not closed? %s", errLong, quotingHint)
+	case err == errLong:
+		return start.Errorf("the row is %w", errLong)
+	case errors.Is(err, csv.ErrBareQuote):
+		return start.Errorf(`cell %d has a quote, but does not begin with one: enclose the cell in quotes, and write a quote inside as "". %s`, cell, quotingHint)
+	case errors.Is(err, csv.ErrQuote) && r.seen.inQuotes && r.lines.isDone:
+		return start.Errorf("the quote that opens cell %d %w. %s", cell, errOpenQuote, quotingHint)
+	case errors.Is(err, csv.ErrQuote):
+		return start.Errorf(`cell %d goes on behind its closing quote: a quote inside quotes is written as "". %s`, cell, quotingHint)
+	}
+	return err
 }
 
 func isFilled(cell string) bool { return strings.TrimSpace(cell) != "" }
-
-// line reads the cells up to the next line end outside quotes, and reports whether the text goes on.
-func (r *csvReader) line(start Place) (more bool, err error) {
-	const (
-		leading = iota // the cell has only spaces so far
-		plain
-		quoted
-		closing // just behind a quote that ends the cell, unless another quote follows
-		closed
-	)
-	r.cells, r.cell, r.hasQuoted = r.cells[:0], r.cell[:0], false
-	state, cellStart := leading, start
-	for size := 0; size <= recordBytesMax; size++ {
-		c, ok := r.next()
-		switch {
-		case r.err != nil:
-			return false, r.err
-		case state == quoted && !ok:
-			return false, cellStart.Errorf("the quote that opens cell %d is never closed. %s", len(r.cells)+1, quotingHint)
-		case state == quoted && c == '"':
-			state = closing
-		case state == quoted, state == closing && c == '"':
-			state, r.cell = quoted, append(r.cell, c)
-		case !ok || c == r.separator || c == '\n' || c == '\r':
-			if err := checkText(r.cell, cellStart); err != nil {
-				return false, err
-			} else if len(r.cells) == columnsMax {
-				return false, start.Errorf("the row has more than %d cells", columnsMax)
-			}
-			if r.cells = append(r.cells, string(r.cell)); !ok || c != r.separator {
-				return ok, nil
-			}
-			state, cellStart, r.cell = leading, r.place, r.cell[:0]
-		case state >= closing && c == ' ':
-			state = closed
-		case state >= closing:
-			return false, cellStart.Errorf(`cell %d goes on behind its closing quote: a quote inside quotes is written as "". %s`, len(r.cells)+1, quotingHint)
-		case state == leading && c == '"' && r.quoting != QuotingNone:
-			state, r.cell, r.hasQuoted = quoted, r.cell[:0], true
-		default:
-			if r.cell = append(r.cell, c); c != ' ' {
-				state = plain
-			}
-		}
-	}
-	if state == quoted {
-		return false, start.Errorf("the row is longer than %d MiB: is a quote not closed? %s", recordBytesMax>>20, quotingHint)
-	}
-	return false, start.Errorf("the row is longer than %d MiB", recordBytesMax>>20)
-}
 
 // doubtQuotes looks at a row with a quoted cell, whose quotes may be plain text. Two such quotes merge all rows between them.
 // A tab inside quotes is rare, and so an error. Other separators are common there, and get a note. The note is "" without a doubt.
@@ -112,11 +150,11 @@ func (r *csvReader) doubtQuotes(start Place, columns int) (note string, err erro
 		}
 		return "the quotes around a cell are removed, here and below", nil
 	}
-	if !slices.ContainsFunc(r.cells, func(cell string) bool { return strings.ContainsAny(cell, "\r\n") }) {
+	if !slices.ContainsFunc(r.cells, func(cell string) bool { return strings.Contains(cell, "\n") }) {
 		return "", nil
 	}
 	separator := string(rune(r.separator))
-	for line := range strings.FieldsFuncSeq(strings.Join(r.cells, separator), func(c rune) bool { return c == '\r' || c == '\n' }) {
+	for line := range strings.FieldsFuncSeq(strings.Join(r.cells, separator), func(c rune) bool { return c == '\n' }) {
 		if strings.Count(line, separator)+1 < columns {
 			return "", nil
 		}
@@ -125,24 +163,20 @@ func (r *csvReader) doubtQuotes(start Place, columns int) (note string, err erro
 }
 
 // separatorLine is Excel's way to name the separator.
-var separatorLine = regexp.MustCompile(`^(?i)"?sep=([\t -~])"?[,;\t]*[\r\n]`)
+var separatorLine = regexp.MustCompile(`^(?i)"?sep=([\t !#-~])"?[,;\t]*[\r\n]`)
 
 func (in *Input) eachRow(text *bufio.Reader, visit func(*Record) error) (err error) {
-	r := &csvReader{scanner: newScanner(text, in.Name), separator: in.options.Separator, quoting: in.options.Quoting}
-	sample, err := text.Peek(sampleBytes)
-	if err != nil && err != io.EOF {
-		return Place{in.Name, 1 + bytes.Count(sample, []byte("\n"))}.Errorf("%w", readError(err))
-	}
+	lines, separator := newLineReader(text, in.Name), in.options.Separator
+	sample, err := text.Peek(sampleBytes) // the rows report an error, with its line
 	if line := separatorLine.FindSubmatch(sample); line != nil {
-		r.separator = cmp.Or(r.separator, line[1][0])
-		for range len(line[0]) {
-			r.next()
-		}
-	} else if r.separator == 0 {
-		if r.separator, err = detectSeparator(sample, in.Name, r.quoting); err != nil {
+		separator = cmp.Or(separator, line[1][0])
+		_, _ = io.CopyN(io.Discard, lines, int64(len(line[0])))
+	} else if separator == 0 {
+		if separator, err = detectSeparator(sample, err == io.EOF, in.Name, in.options.Quoting); err != nil {
 			return err
 		}
 	}
+	r := newCSVReader(lines, separator, in.options.Quoting)
 	h, err := in.readHeader(r)
 	for isNoted := false; err == nil; {
 		record := Record{columns: h.named}
@@ -150,7 +184,7 @@ func (in *Input) eachRow(text *bufio.Reader, visit func(*Record) error) (err err
 		if cells, record.Place, err = r.row(); err != nil {
 			break
 		}
-		if r.hasQuoted && r.quoting == QuotingUnknown {
+		if r.seen.hasQuoted && r.quoting == QuotingUnknown {
 			if note, err := r.doubtQuotes(record.Place, len(h.names)); err != nil {
 				return err
 			} else if note != "" && !isNoted {
@@ -172,23 +206,24 @@ func (in *Input) eachRow(text *bufio.Reader, visit func(*Record) error) (err err
 }
 
 // detectSeparator returns the separator that splits the header. Of several, it is the one that splits the rows alike.
-func detectSeparator(sample []byte, name string, quoting Quoting) (byte, error) {
+// isWhole reports whether the sample is all of the text.
+func detectSeparator(sample []byte, isWhole bool, name string, quoting Quoting) (byte, error) {
 	var fitting []byte
 	var header Place
 	widest, widthMax, ofRows := byte(0), 1, byte(0)
 	for _, separator := range []byte(",;\t|") {
-		r := &csvReader{scanner: newScanner(bufio.NewReader(bytes.NewReader(sample)), name), separator: separator, quoting: quoting}
+		r := newCSVReader(newLineReader(bufio.NewReader(bytes.NewReader(sample)), name), separator, quoting)
 		var widths []int
-		cells, start, err := r.row()
+		cells, start, err := r.firstRow()
 		for first := start; err == nil; cells, _, err = r.row() {
 			widths, header = append(widths, len(cells)), first
 		}
-		if len(sample) == sampleBytes && len(widths) > 1 {
+		if !isWhole && len(widths) > 1 {
 			widths = widths[:len(widths)-1] // the sample may end inside this row
 		}
 		switch {
 		case len(widths) == 0:
-		case widths[0] > 1 && slices.Min(widths) == slices.Max(widths):
+		case widths[0] > 1 && slices.Min(widths) == slices.Max(widths) && (err == io.EOF || errors.Is(err, errOpenQuote)):
 			fitting = append(fitting, separator)
 		case widths[0] > widthMax:
 			widest, widthMax = separator, widths[0]
@@ -213,14 +248,17 @@ type header struct {
 	names, named []string
 }
 
+// columnName trims a cell of a header. A byte order mark is there if files were joined with cat, or saved twice.
+func columnName(cell string) string { return strings.Trim(strings.TrimSpace(cell), "\ufeff") }
+
 func (in *Input) readHeader(r *csvReader) (h header, err error) {
-	cells, start, err := r.row()
+	cells, start, err := r.firstRow()
 	if err != nil {
 		return h, err
 	}
 	h.line, h.separator, h.quoting = start.Line, r.separator, r.quoting
 	for _, cell := range cells {
-		h.names = append(h.names, strings.Trim(strings.TrimSpace(cell), "\ufeff"))
+		h.names = append(h.names, columnName(cell))
 	}
 	for len(h.names) > 1 && h.names[len(h.names)-1] == "" {
 		h.names = h.names[:len(h.names)-1]
@@ -253,7 +291,7 @@ func (h *header) fields(cells []string, row Place) ([]Field, error) {
 	}
 	fields, repeatsHeader := make([]Field, 0, len(h.named)), len(h.named) > 1
 	for i, name := range h.names {
-		repeatsHeader = repeatsHeader && strings.Trim(cells[i], " \ufeff") == name
+		repeatsHeader = repeatsHeader && columnName(cells[i]) == name
 		if name == "" && isFilled(cells[i]) {
 			return nil, row.Errorf("column %d has the value %.64q, but no name in the header in line %d", i+1, cells[i], h.line)
 		} else if name != "" && cells[i] != "" {

@@ -1,8 +1,8 @@
 package records
 
 import (
+	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -78,7 +78,7 @@ func (in *Input) measureFolder() error {
 	return err
 }
 
-func (in *Input) eachFile(ctx context.Context, visit func(*Record) error) error {
+func (in *Input) eachFile(visit func(*Record) error) error {
 	return walk(in.Name, func(path string, info fs.FileInfo) error {
 		if info == nil {
 			return nil
@@ -87,7 +87,7 @@ func (in *Input) eachFile(ctx context.Context, visit func(*Record) error) error 
 		if err != nil {
 			return err
 		}
-		record, err := in.readFile(ctx, path, filepath.ToSlash(inside))
+		record, err := in.readFile(path, filepath.ToSlash(inside))
 		if err != nil {
 			return err
 		}
@@ -99,30 +99,24 @@ func (in *Input) eachFile(ctx context.Context, visit func(*Record) error) error 
 // textColumns are the fields of a text file.
 var textColumns = []string{"path", "title", "text"}
 
-func (in *Input) readFile(ctx context.Context, path, inside string) (Record, error) {
+func (in *Input) readFile(path, inside string) (Record, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return Record{}, err
 	}
 	defer file.Close()
-	isWindows1252, err := in.needsWindows1252(ctx, file, path)
-	if err != nil {
-		return Record{}, err
-	}
-	text, err := decode(in.options.Count(file), path, isWindows1252)
+	text, err := in.readText(file, path)
 	if err != nil {
 		return Record{}, err
 	}
 	if IsJSONName(path) {
-		return (&jsonReader{scanner: newScanner(text, path), note: in.options.Note}).onlyRecord()
+		return newJSONReader(text, path, in.options.Note).onlyRecord()
 	}
 	content, err := io.ReadAll(io.LimitReader(text, recordBytesMax+1))
 	if err != nil {
-		return Record{}, fmt.Errorf("%s: %w", path, readError(err))
+		return Record{}, Place{path, 1 + bytes.Count(content, []byte("\n"))}.Errorf("%w", readError(err))
 	} else if len(content) > recordBytesMax {
 		return Record{}, fmt.Errorf("%s is longer than %d MiB", path, recordBytesMax>>20)
-	} else if err := checkText(content, Place{path, 1}); err != nil {
-		return Record{}, err
 	}
 	cells := []Field{{"path", strings.ToValidUTF8(inside, "\ufffd")}, {"title", title(path, content)}, {"text", string(content)}}
 	return Record{columns: textColumns, cells: slices.DeleteFunc(cells, func(f Field) bool { return f.Value == "" })}, nil
@@ -130,13 +124,22 @@ func (in *Input) readFile(ctx context.Context, path, inside string) (Record, err
 
 // onlyRecord reads a file that is one object.
 func (r *jsonReader) onlyRecord() (Record, error) {
-	if c, _ := r.mark(); c == '{' {
+	kind := r.peek()
+	if kind == '{' {
 		record, err := r.record()
-		if _, more := r.mark(); err != nil || !more {
-			return record, cmp.Or(err, r.err)
+		if err != nil {
+			return record, err
+		}
+		record.object = bytes.Clone(record.object) // which the next peek would spoil
+		if kind = r.peek(); kind == 0 {
+			return record, r.end()
 		}
 	}
-	return Record{}, cmp.Or(r.err, r.place.Errorf("a JSON file in a folder must be one object: import a file of several records by its own name"))
+	var err error
+	if kind == 0 {
+		err = r.end()
+	}
+	return Record{}, cmp.Or(err, r.lines.place.Errorf("a JSON file in a folder must be one object: import a file of several records by its own name"))
 }
 
 var (

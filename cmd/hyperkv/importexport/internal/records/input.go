@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"hyperkv/internal/textenc"
 )
 
 // StandardInput is the path that stands for Options.Stdin.
@@ -20,9 +22,9 @@ const StandardInput = "-"
 type Options struct {
 	Separator byte // of CSV; 0 to detect it
 	Quoting   Quoting
-	// Windows1252 is the encoding of a file that is neither UTF-8 nor UTF-16.
-	Windows1252 bool
-	Stdin       io.Reader
+	// Encoding is that of files without a byte order mark.
+	Encoding textenc.Encoding
+	Stdin    io.Reader
 	// Count wraps each reading of a file, for a progress meter.
 	Count func(io.Reader) io.Reader
 	// Note tells the user something. Each reading repeats its notes.
@@ -38,9 +40,8 @@ type Input struct {
 	// HasJSON reports whether the input has JSON objects.
 	HasJSON bool
 
-	options       Options
-	file          *os.File // nil for a folder
-	isWindows1252 bool
+	options Options
+	file    *os.File // nil for a folder
 }
 
 // Open opens a path. A pipe is copied to a temporary file, so that it can be read more than once. Close the input when done.
@@ -59,7 +60,7 @@ func (in *Input) open(ctx context.Context) error {
 		if err := in.spool(ctx, in.options.Stdin); err != nil {
 			return err
 		}
-		return in.detect(ctx)
+		return in.detect()
 	}
 	file, err := os.Open(in.Name)
 	if err != nil {
@@ -68,7 +69,7 @@ func (in *Input) open(ctx context.Context) error {
 	info, err := file.Stat()
 	if err == nil && info.Mode().IsRegular() {
 		in.file, in.Bytes = file, info.Size()
-		return in.detect(ctx)
+		return in.detect()
 	}
 	defer file.Close()
 	if err != nil {
@@ -78,7 +79,7 @@ func (in *Input) open(ctx context.Context) error {
 	} else if err := in.spool(ctx, file); err != nil {
 		return err
 	}
-	return in.detect(ctx)
+	return in.detect()
 }
 
 func (in *Input) spool(ctx context.Context, pipe io.Reader) error {
@@ -126,11 +127,15 @@ func (in *Input) Text() (*bufio.Reader, error) {
 	if in.file == nil {
 		return bufio.NewReader(strings.NewReader("")), nil
 	}
-	return decode(io.NewSectionReader(in.file, 0, in.Bytes), in.Name, in.isWindows1252)
+	text, err := in.decode(io.NewSectionReader(in.file, 0, in.Bytes), in.Name)
+	if err != nil {
+		return nil, err
+	}
+	return bufio.NewReaderSize(text, sampleBytes), nil
 }
 
-// detect tells JSON from CSV, and finds the encoding.
-func (in *Input) detect(ctx context.Context) error {
+// detect tells JSON from CSV.
+func (in *Input) detect() error {
 	text, err := in.Text()
 	if err != nil {
 		return err
@@ -141,8 +146,7 @@ func (in *Input) detect(ctx context.Context) error {
 	}
 	head = bytes.TrimSpace(head)
 	in.HasJSON = IsJSONName(in.Name) || !IsCSVName(in.Name) && len(head) > 0 && (head[0] == '{' || head[0] == '[')
-	in.isWindows1252, err = in.needsWindows1252(ctx, in.file, in.Name)
-	return err
+	return nil
 }
 
 // Each shows all records to visit, and returns the first error of either.
@@ -154,18 +158,18 @@ func (in *Input) Each(ctx context.Context, visit func(*Record) error) error {
 		}
 		return visit(r)
 	}
-	err := in.each(ctx, counted)
+	err := in.each(counted)
 	if err == nil && count == 0 {
 		return errors.New(in.Name + " has no records")
 	}
 	return err
 }
 
-func (in *Input) each(ctx context.Context, visit func(*Record) error) error {
+func (in *Input) each(visit func(*Record) error) error {
 	if in.file == nil {
-		return in.eachFile(ctx, visit)
+		return in.eachFile(visit)
 	}
-	text, err := decode(in.options.Count(io.NewSectionReader(in.file, 0, in.Bytes)), in.Name, in.isWindows1252)
+	text, err := in.readText(io.NewSectionReader(in.file, 0, in.Bytes), in.Name)
 	if err != nil {
 		return err
 	}

@@ -4,8 +4,9 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"encoding/json/jsontext"
 	"errors"
-	"fmt"
+	"io"
 	"strconv"
 	"strings"
 
@@ -14,118 +15,132 @@ import (
 
 // A jsonReader splits a text into objects, which stand one after the other or in arrays.
 type jsonReader struct {
-	*scanner
-	note           func(format string, args ...any)
-	object, parsed []byte
+	lines   *lineReader
+	decoder *jsontext.Decoder
+	note    func(format string, args ...any)
+	parsed  []byte
+}
+
+func newJSONReader(text *bufio.Reader, name string, note func(format string, args ...any)) *jsonReader {
+	lines := newLineReader(text, name)
+	return &jsonReader{lines: lines, decoder: jsontext.NewDecoder(lines), note: note}
 }
 
 func (in *Input) eachObject(text *bufio.Reader, visit func(*Record) error) error {
-	r := &jsonReader{scanner: newScanner(text, in.Name), note: in.options.Note}
-	var last Record
-	count, inArray := 0, false
+	r := newJSONReader(text, in.Name, in.options.Note)
+	count, wrapped, isWrapper := 0, "", false
 	for {
-		c, ok := r.mark()
-		switch {
-		case !ok && inArray:
-			return cmp.Or(r.err, r.place.Errorf("the array has no end: is the file cut short?"))
-		case !ok:
-			if count == 1 {
-				r.noteWrapper(&last)
+		switch kind := r.peek(); {
+		case kind == 0:
+			err := r.end()
+			if err == nil && count == 1 && isWrapper {
+				r.note(`%s is one object, and becomes one key. For a key for each element of %.64q, extract that array, as with jq, and import it`, in.Name, wrapped)
 			}
-			return r.err
-		case c == '[' && !inArray, c == ']' && inArray:
-			inArray = !inArray
-		case c == ',' && count > 0:
-		case c != '{':
-			return r.place.Errorf("a record must be a JSON object, but this one begins with %q", string([]byte{c}))
+			return err
+		case kind == '[' && r.decoder.StackDepth() == 0, kind == ']':
+			if _, err := r.decoder.ReadToken(); err != nil {
+				return r.explain(err, r.lines.place)
+			}
+		case kind != '{':
+			return r.lines.place.Errorf("a record must be a JSON object, but this one is a JSON %s", strings.Replace(kind.String(), "[", "array", 1))
 		default:
-			var err error
-			if last, err = r.record(); err != nil {
+			record, err := r.record()
+			if err != nil {
 				return err
 			}
-			if err := visit(&last); err != nil {
+			if count++; count == 1 {
+				wrapped, isWrapper = wrappedRecords(record.object)
+			}
+			if err := visit(&record); err != nil {
 				return err
 			}
-			count++
 		}
 	}
 }
 
-// noteWrapper is for a file of one object, such as the reply of an API, whose records may be one level down.
-func (r *jsonReader) noteWrapper(only *Record) {
-	for name, value := range only.object.Items() {
+// wrappedRecords finds an array of objects in an object, such as the reply of an API, whose records may be one level down.
+func wrappedRecords(object JSON) (member string, found bool) {
+	for name, value := range object.Items() {
 		if value.Kind() == Array && skipPunctuation(value[1:])[0] == '{' {
-			r.note(`%s is one object, and becomes one key. For a key for each element of %.64q, extract that array, as with jq, and import it`, only.File, name)
-			return
+			return name, true
 		}
 	}
+	return "", false
 }
 
-// mark returns the next byte that is no white space.
-func (r *jsonReader) mark() (c byte, ok bool) {
-	for c, ok = r.next(); ok && isSpace(c); c, ok = r.next() {
-	}
-	return c, ok
+// peek returns the kind of the next token, or 0 if there is none: end then tells why.
+func (r *jsonReader) peek() jsontext.Kind {
+	r.lines.size = 0
+	return r.decoder.PeekKind()
 }
 
-// record reads the object whose opening brace was the last byte.
-func (r *jsonReader) record() (Record, error) {
-	start, n := r.place, nesting{depth: 1}
-	r.object = append(r.object[:0], '{')
-	for len(r.object) <= recordBytesMax {
-		c, ok := r.next()
-		if r.err != nil {
-			return Record{}, r.err
-		} else if !ok {
-			break
-		}
-		if r.object = append(r.object, c); n.closedBy(c) || n.inString && c == '\n' {
-			break
-		}
-	}
-	if err := checkText(r.object, start); err != nil {
-		return Record{}, err
-	}
-	var err error
-	r.parsed, err = packed.Parse(r.parsed[:0], r.object, packed.Exact) // the server's parser
-	syntax, isWrong := errors.AsType[*packed.SyntaxError](err)
+// end returns why peek has found no token, or nil at the proper end of the text.
+func (r *jsonReader) end() error {
+	_, err := r.decoder.ReadToken()
 	switch {
-	case len(r.object) > recordBytesMax && (!isWrong || strings.HasPrefix(syntax.Problem, "EOF")):
-		return Record{}, start.Errorf("the record is longer than %d MiB", recordBytesMax>>20)
-	case isWrong && syntax.Line > 1:
-		return Record{}, start.Errorf("the record is not valid JSON: %s in line %d", syntax.Problem, start.Line+syntax.Line-1)
-	case isWrong:
-		return Record{}, start.Errorf("the record is not valid JSON: %s", syntax.Problem)
+	case err == io.EOF:
+		return nil
+	case errors.Is(err, io.ErrUnexpectedEOF) && r.decoder.StackDepth() > 0:
+		return r.lines.place.Errorf("the array has no end: is the file cut short?")
+	case r.lines.err == nil && bytes.HasPrefix(bytes.TrimSpace(r.decoder.UnreadBuffer()), []byte(",")) && strings.Contains(err.Error(), "','"):
+		return r.lines.place.Errorf("a comma may only stand between two records of an array: remove it")
 	}
-	isRounded, err := inspect(r.object)
-	if err != nil {
-		return Record{}, start.Errorf("%w", err)
-	} else if isRounded {
-		r.note("%s has integers beyond 64 bits: they are imported as strings, which keeps their digits", start.File)
-		return Record{Place: start, object: appendExact(nil, r.object)}, nil
-	}
-	return Record{Place: start, object: r.object}, nil
+	return r.explain(err, r.lines.place)
 }
 
-// inspect looks for what a document would lose: the first of two members of one name is an error, and isRounded reports a long integer.
-func inspect(v JSON) (isRounded bool, err error) {
-	var names map[string]bool
-	if v.Kind() == Object {
-		names = map[string]bool{}
+// explain turns the decoder's error in the record that begins at start into a message.
+func (r *jsonReader) explain(err error, start Place) error {
+	syntax, isSyntax := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case r.lines.err == errLong:
+		return start.Errorf("the record is %w", errLong)
+	case !isSyntax:
+		return cmp.Or(r.lines.err, start.Errorf("%w", err))
+	case errors.Is(err, jsontext.ErrDuplicateName):
+		return start.Errorf("an object has two members named %.64q", syntax.JSONPointer.LastToken())
 	}
-	for name, item := range v.Items() {
-		if names[name] {
-			return false, fmt.Errorf("an object has two members named %.64q", name)
-		} else if names != nil {
-			names[name] = true
-		}
-		inItem, err := inspect(item)
-		if err != nil {
-			return false, err
-		}
-		isRounded = isRounded || inItem
+	return invalidJSON(start, syntax.Err.Error(), r.lines.place.Line)
+}
+
+func invalidJSON(start Place, problem string, line int) error {
+	if line > start.Line {
+		problem += " in line " + strconv.Itoa(line)
 	}
-	return isRounded || isLongInteger(v), nil
+	return start.Errorf("the record is not valid JSON: %s", problem)
+}
+
+// record reads the object that peek has found.
+func (r *jsonReader) record() (Record, error) {
+	start := r.lines.place
+	value, err := r.decoder.ReadValue()
+	if err != nil && r.lines.err == nil {
+		value = bytes.TrimLeft(r.decoder.UnreadBuffer(), ", \t\n")
+	} else if err != nil {
+		return Record{}, r.explain(err, start)
+	}
+	// The server's parser has lower limits on depth and numbers, and names a fault as JSON.SET does.
+	object := JSON(value)
+	var refusal error
+	r.parsed, refusal = packed.Parse(r.parsed[:0], object, packed.Exact)
+	if syntax, isWrong := errors.AsType[*packed.SyntaxError](refusal); isWrong && !errors.Is(err, jsontext.ErrDuplicateName) {
+		return Record{}, invalidJSON(start, syntax.Problem, start.Line+syntax.Line-1)
+	} else if err != nil {
+		return Record{}, r.explain(err, start)
+	}
+	if hasLongInteger(object) {
+		r.note("%s has integers beyond 64 bits: they are imported as strings, which keeps their digits", start.File)
+		object = appendExact(nil, object)
+	}
+	return Record{Place: start, object: object}, nil
+}
+
+func hasLongInteger(v JSON) bool {
+	for _, item := range v.Items() {
+		if hasLongInteger(item) {
+			return true
+		}
+	}
+	return isLongInteger(v)
 }
 
 // isLongInteger reports whether a value is an integer that a document would round to a float.

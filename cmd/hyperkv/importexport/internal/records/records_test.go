@@ -1,11 +1,10 @@
 package records
 
 import (
+	"bufio"
 	"encoding/json"
 	"io"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -75,20 +74,22 @@ func FuzzText(f *testing.F) {
 	f.Fuzz(readAll)
 }
 
-func TestAnOpenQuoteEndsAtTheBound(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "b.csv")
-	if err := os.WriteFile(path, []byte("id,a\n1,\""), 0o600); err != nil {
-		t.Fatal(err)
+func TestRecordsEndAtTheirBounds(t *testing.T) {
+	f := func(quoting Quoting, head, filler string, times int, want string) {
+		t.Helper()
+		in := &Input{Name: "b", options: Options{Quoting: quoting, Separator: ','}}
+		each := in.eachRow
+		if head[0] == '[' {
+			each = in.eachObject
+		}
+		text := bufio.NewReaderSize(strings.NewReader(head+strings.Repeat(filler, times)), sampleBytes)
+		if err := each(text, func(*Record) error { return nil }); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", head, err)
+		}
 	}
-	if err := os.Truncate(path, 2*recordBytesMax); err != nil {
-		t.Fatal(err)
-	}
-	in, err := Open(t.Context(), path, Options{Count: func(r io.Reader) io.Reader { return r }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer in.Close()
-	if err := in.Each(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "b.csv:2: the row is longer than 64 MiB") {
-		t.Error(err)
-	}
+	f(QuotingCSV, "id,a\n1,", ",", columnsMax, "b:2: the row has more than 65536 cells")
+	f(QuotingNone, "id,a\n1,\"", ",", columnsMax, "b:2: the row has more than 65536 cells")
+	f(QuotingCSV, "id,a\n1,\"", "1,2,3,4,5,6,7,8\n", recordBytesMax/16+1, "b:2: the row is longer than 64 MiB: is a quote not closed?")
+	f(QuotingNone, "id,a\n1,", "x", recordBytesMax, "b:2: the row is longer than 64 MiB")
+	f(QuotingCSV, "[{},\n{\"a\":\n\"", "x", recordBytesMax, "b:2: the record is longer than 64 MiB")
 }

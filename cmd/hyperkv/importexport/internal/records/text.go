@@ -7,9 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
 
-	"hyperkv/internal/config"
+	"hyperkv/internal/textenc"
 )
 
 // sampleBytes is how much of a text is looked at to detect its format.
@@ -28,69 +27,88 @@ func decompress(file io.Reader, name string) (*bufio.Reader, error) {
 	return bufio.NewReader(unzipped), nil
 }
 
-// decode returns the text of a file, which may be compressed, in UTF-8 without a byte order mark. checkText has to follow.
-func decode(file io.Reader, name string, isWindows1252 bool) (*bufio.Reader, error) {
+// decode returns the text of a file, which may be compressed, in UTF-8 without a byte order mark. The text is not checked.
+func (in *Input) decode(file io.Reader, name string) (io.Reader, error) {
 	raw, err := decompress(file, name)
 	if err != nil {
 		return nil, err
-	} else if isWindows1252 {
-		return bufio.NewReaderSize(&windows1252Reader{source: raw}, sampleBytes), nil
 	}
-	return bufio.NewReaderSize(config.TextReader(raw), sampleBytes), nil
+	return textenc.NewReader(raw, in.options.Encoding), nil
+}
+
+// readText is decode for one reading of the records. The reader fails at the first byte that is no text.
+func (in *Input) readText(file io.Reader, name string) (*bufio.Reader, error) {
+	text, err := in.decode(in.options.Count(file), name)
+	if err != nil {
+		return nil, err
+	}
+	return bufio.NewReaderSize(textenc.Checked(text), sampleBytes), nil
 }
 
 func readError(err error) error {
-	if errors.Is(err, io.ErrUnexpectedEOF) {
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF):
 		return errors.New("the compressed file is cut short")
+	case errors.Is(err, textenc.ErrInvalid):
+		return errors.New("the line is not valid in the encoding of the file's byte order mark, else of --encoding, else UTF-8: " +
+			"pass the right encoding, such as --encoding windows-1252, or save the file as UTF-8")
+	case errors.Is(err, textenc.ErrNUL):
+		return errors.New("there is a NUL byte: this is not a text file, or it is UTF-16 without a byte order mark and needs --encoding utf-16le or utf-16be")
 	}
 	return err
 }
 
-// checkText returns an error with the line of the first byte that is no text. The text begins at start.
-func checkText(text []byte, start Place) error {
-	if utf8.Valid(text) && bytes.IndexByte(text, 0) < 0 {
-		return nil
-	}
-	at := 0
-	for {
-		r, size := utf8.DecodeRune(text[at:])
-		if r == 0 || r == utf8.RuneError && size == 1 {
-			break
-		}
-		at += size
-	}
-	start.Line += bytes.Count(text[:at], []byte("\n"))
-	if text[at] == 0 {
-		return start.Errorf("there is a NUL byte: this is not a text file")
-	}
-	return start.Errorf("the byte 0x%02X is not UTF-8: save the file as UTF-8, or pass --encoding windows-1252 if that is its encoding", text[at])
-}
+// errLong is what a lineReader returns at the bound.
+var errLong = fmt.Errorf("longer than %d MiB", recordBytesMax>>20)
 
-// A scanner reads bytes and counts lines, which end in LF, CRLF or CR.
-type scanner struct {
+// A lineReader feeds the decoders of CSV and JSON, which have no bound on a record. Each Read ends at the end of a line, so a decoder
+// does not read ahead, and place tells where the decoder is. CRLF and CR become LF.
+type lineReader struct {
 	text *bufio.Reader
-	// place is that of the next byte.
-	place Place
-	last  byte
-	// err is why next has ended, or nil at the end of the text.
+	// place is that of the last byte that was read, and isAtEnd reports whether that byte ended its line.
+	place   Place
+	isAtEnd bool
+	// isDone reports whether the decoder has met the end of the text.
+	isDone bool
+	// size counts the bytes of the current record. The caller sets it to 0 before each record.
+	size int
+	// err is errLong, or a failure of the text with its place. It stays nil at the end of the text.
 	err error
 }
 
-func newScanner(text *bufio.Reader, name string) *scanner {
-	return &scanner{text: text, place: Place{name, 1}}
+func newLineReader(text *bufio.Reader, name string) *lineReader {
+	return &lineReader{text: text, place: Place{File: name}, isAtEnd: true}
 }
 
-func (s *scanner) next() (c byte, ok bool) {
-	c, err := s.text.ReadByte()
+func (r *lineReader) Read(p []byte) (int, error) {
+	if r.err == nil && r.size > recordBytesMax {
+		r.err = errLong
+	}
+	if r.err != nil || len(p) == 0 {
+		return 0, r.err
+	}
+	_, err := r.text.Peek(1)
+	if r.isDone = err == io.EOF; r.isDone {
+		return 0, err
+	}
+	if r.isAtEnd {
+		r.place.Line++
+	}
 	if err != nil {
-		if err != io.EOF {
-			s.err = s.place.Errorf("%w", readError(err))
+		r.err = r.place.Errorf("%w", readError(err))
+		return 0, r.err
+	}
+	piece, _ := r.text.Peek(min(len(p), r.text.Buffered(), recordBytesMax+1-r.size))
+	end := bytes.IndexAny(piece, "\r\n")
+	if r.isAtEnd = end >= 0; r.isAtEnd {
+		piece = piece[:end+1]
+	}
+	n, _ := r.text.Read(p[:len(piece)]) // from the buffer
+	if r.size += n; p[n-1] == '\r' {
+		p[n-1] = '\n'
+		if next, _ := r.text.Peek(1); string(next) == "\n" { // the next read has the error
+			_, _ = r.text.Discard(1)
 		}
-		return 0, false
 	}
-	if c == '\r' || c == '\n' && s.last != '\r' {
-		s.place.Line++
-	}
-	s.last = c
-	return c, true
+	return n, nil
 }
