@@ -292,9 +292,3 @@ func readHeap(c *client.Conn) (h heapInfo, reports bool) {
 	h.objects, hasObjects = number("heap_objects")
 	return h, hasFraction && hasObjects
 }
-
-// memoryAvailable returns what the machine can give without swapping.
-func memoryAvailable() (bytes int64, known bool) {
-	kib, err := strconv.ParseInt(strings.TrimSuffix(procField("/proc/meminfo", "MemAvailable"), " kB"), 10, 64)
-	return kib << 10, err == nil
-}

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -11,11 +12,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"hyperkv/internal/testkit"
 )
 
+// allowedCPUs lists the CPUs of a process or of PID/task/TID, with commas. The list is empty for one that has ended.
 func allowedCPUs(process string) string {
-	return procField("/proc/"+process+"/status", "Cpus_allowed_list")
+	id, _ := strconv.Atoi(filepath.Base(process))
+	status, _ := readProcess(id, procfs.Proc.NewStatus)
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(status.CpusAllowedList), "[]"), " ", ",")
 }
 
 // twoCPUs returns two CPUs that this process may use.

@@ -1,8 +1,8 @@
 package bench
 
 import (
+	"cmp"
 	"fmt"
-	"os"
 	"runtime"
 	"strings"
 
@@ -22,15 +22,9 @@ type Environment struct {
 
 // ReadEnvironment looks at this machine.
 func ReadEnvironment() Environment {
-	e := Environment{CPU: "unknown", Cores: runtime.NumCPU(), Go: runtime.Version(), OS: runtime.GOOS + "/" + runtime.GOARCH}
-	if v := procField("/proc/cpuinfo", "model name"); v != "" {
-		e.CPU = v
-	}
-	if v := procField("/proc/meminfo", "MemTotal"); v != "" {
-		var kib float64
-		if _, err := fmt.Sscanf(v, "%f kB", &kib); err == nil {
-			e.Memory = fmt.Sprintf("%.1f GiB", kib/(1<<20))
-		}
+	e := Environment{CPU: cmp.Or(processorModel(), "unknown"), Cores: runtime.NumCPU(), Go: runtime.Version(), OS: runtime.GOOS + "/" + runtime.GOARCH}
+	if bytes, known := memoryTotal(); known {
+		e.Memory = fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
 	}
 	var name unix.Utsname
 	if unix.Uname(&name) == nil {
@@ -49,18 +43,4 @@ func (e Environment) Line() string {
 		parts = append(parts, e.Kernel)
 	}
 	return strings.Join(append(parts, e.Go), ", ")
-}
-
-// procField returns the first "name : value" of a /proc file.
-func procField(path, name string) string {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return ""
-	}
-	for line := range strings.Lines(string(text)) {
-		if key, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(key) == name {
-			return strings.TrimSpace(value)
-		}
-	}
-	return ""
 }

@@ -1,12 +1,10 @@
 package bench
 
 import (
-	"fmt"
-	"os"
 	"path/filepath"
-	"strings"
 	"unsafe"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -22,18 +20,14 @@ type mapping struct{ begin, end, offset int64 }
 // mappingsOf finds none in a process that has ended.
 func mappingsOf(pid int, path string) mappings {
 	all := mappings{pid: pid}
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
+	maps, _ := readProcess(pid, procfs.Proc.ProcMaps)
 	path, err := filepath.EvalSymlinks(path)
 	if err == nil {
 		path, err = filepath.Abs(path)
 	}
-	for line := range strings.Lines(string(text)) {
-		var m mapping
-		var permissions string
-		if err == nil && strings.HasSuffix(line, " "+path+"\n") {
-			if _, err := fmt.Sscanf(line, "%x-%x %s %x", &m.begin, &m.end, &permissions, &m.offset); err == nil {
-				all.parts = append(all.parts, m)
-			}
+	for _, m := range maps {
+		if err == nil && m.Pathname == path {
+			all.parts = append(all.parts, mapping{int64(m.StartAddr), int64(m.EndAddr), m.Offset})
 		}
 	}
 	return all

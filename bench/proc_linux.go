@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -11,44 +10,46 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
-// processResident returns the resident bytes of a process. smaps_rollup is
-// exact; VmRSS, which lags by some pages per thread, stands in for it.
-func processResident(pid int) (int64, error) {
-	if n, err := memoryField(fmt.Sprintf("/proc/%d/smaps_rollup", pid), "Rss:"); err == nil {
-		return n, nil
+// readProcess reads one of the files that /proc has of a process.
+func readProcess[T any](pid int, read func(procfs.Proc) (T, error)) (counters T, err error) {
+	process, err := procfs.NewProc(pid)
+	if err == nil {
+		counters, err = read(process)
 	}
-	return memoryField(fmt.Sprintf("/proc/%d/status", pid), "VmRSS:")
+	if err != nil {
+		return counters, fmt.Errorf("read the counters of process %d: %w", pid, err)
+	}
+	return counters, nil
+}
+
+// memoryOf checks a figure of memory, which is 0 for a process that has ended and has not been waited for.
+func memoryOf(bytes uint64, err error) (int64, error) {
+	if err == nil && bytes == 0 {
+		err = errors.New("read memory: the process has ended")
+	}
+	return int64(bytes), err
+}
+
+// processResident returns the resident bytes of a process. smaps_rollup is exact, while VmRSS lags by some pages per thread.
+func processResident(pid int) (int64, error) {
+	sums, err := readProcess(pid, procfs.Proc.ProcSMapsRollup)
+	return memoryOf(sums.Rss, err)
 }
 
 // processAnonymous returns the resident bytes of a process that no file stands behind.
 func processAnonymous(pid int) (int64, error) {
-	return memoryField(fmt.Sprintf("/proc/%d/status", pid), "RssAnon:")
+	status, err := readProcess(pid, procfs.Proc.NewStatus)
+	return memoryOf(status.RssAnon, err)
 }
 
 // processPeak returns the most resident bytes that a process has had.
 func processPeak(pid int) (int64, error) {
-	return memoryField(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
-}
-
-// memoryField reads one of the lines in kilobytes that /proc has.
-func memoryField(path, name string) (int64, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return 0, fmt.Errorf("read memory: %w", err)
-	}
-	for line := range strings.Lines(string(text)) {
-		if rest, ok := strings.CutPrefix(line, name); ok {
-			kib, err := strconv.ParseInt(strings.TrimSpace(strings.TrimSuffix(strings.TrimSpace(rest), "kB")), 10, 64)
-			if err != nil {
-				return 0, fmt.Errorf("read memory: %w", err)
-			}
-			return kib << 10, nil
-		}
-	}
-	return 0, fmt.Errorf("read memory: %s has no %s", path, name)
+	status, err := readProcess(pid, procfs.Proc.NewStatus)
+	return memoryOf(status.VmHWM, err)
 }
 
 // errFamily: a process of the family came or went while it was looked at.
@@ -59,7 +60,8 @@ var errFamily = errors.New("its processes changed")
 func familyResident(pid int) (sum int64, err error) {
 	before := children(pid)
 	for _, member := range append([]int{pid}, before...) {
-		n, err := memoryField(fmt.Sprintf("/proc/%d/smaps_rollup", member), "Pss:")
+		sums, err := readProcess(member, procfs.Proc.ProcSMapsRollup)
+		n, err := memoryOf(sums.Pss, err)
 		if err != nil && member != pid {
 			return 0, errFamily
 		}
@@ -75,7 +77,7 @@ func familyResident(pid int) (sum int64, err error) {
 	return sum, nil
 }
 
-// children returns the processes that any thread of a process has started.
+// children returns the processes that any thread of a process has started. procfs has no reader of these lists.
 func children(pid int) (pids []int) {
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid))
 	for _, list := range lists {
@@ -89,38 +91,53 @@ func children(pid int) (pids []int) {
 	return pids
 }
 
-// tick is the unit of CPU times in /proc; user space always sees 1/100 s.
-const tick = 10 * time.Millisecond
-
 // machineTimes are the machine's CPU times so far: spent in processes, and
 // taken away by the hypervisor.
 type machineTimes struct{ busy, stolen time.Duration }
 
 func readMachineTimes() machineTimes {
-	text, err := os.ReadFile("/proc/stat")
-	if err != nil {
-		return machineTimes{}
+	cpu := readMachine(procfs.FS.Stat).CPUTotal
+	duration := func(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
+	return machineTimes{busy: duration(cpu.User + cpu.Nice + cpu.System), stolen: duration(cpu.Steal)}
+}
+
+// readMachine reads one of the files that /proc has of the machine. A file that cannot be read gives the zero value.
+func readMachine[T any](read func(procfs.FS) (T, error)) (counters T) {
+	if proc, err := procfs.NewDefaultFS(); err == nil {
+		counters, _ = read(proc)
 	}
-	line, _, _ := bytes.Cut(text, []byte("\n"))
-	fields := bytes.Fields(line)
-	at := func(i int) time.Duration {
-		if i >= len(fields) {
-			return 0
-		}
-		n, _ := strconv.ParseInt(string(fields[i]), 10, 64)
-		return time.Duration(n) * tick
+	return counters
+}
+
+// processorModel is "" if the model is not known.
+func processorModel() string {
+	if cpus := readMachine(procfs.FS.CPUInfo); len(cpus) > 0 {
+		return cpus[0].ModelName
 	}
-	return machineTimes{busy: at(1) + at(2) + at(3), stolen: at(8)}
+	return ""
+}
+
+// memoryTotal returns what the machine has.
+func memoryTotal() (bytes int64, known bool) {
+	return optional(readMachine(procfs.FS.Meminfo).MemTotalBytes)
+}
+
+// memoryAvailable returns what the machine can give without swapping.
+func memoryAvailable() (bytes int64, known bool) {
+	return optional(readMachine(procfs.FS.Meminfo).MemAvailableBytes)
+}
+
+func optional(n *uint64) (value int64, known bool) {
+	if n == nil {
+		return 0, false
+	}
+	return int64(*n), true
 }
 
 // processDeviceBytes returns how much a process has read from block devices.
-func processDeviceBytes(pid int) (n int64, err error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-	if err == nil {
-		_, rest, _ := strings.Cut(string(text), "\nread_bytes:")
-		_, err = fmt.Sscan(rest, &n)
-	}
-	return n, err
+func processDeviceBytes(pid int) (int64, error) {
+	counters, err := readProcess(pid, procfs.Proc.IO)
+	return int64(counters.ReadBytes), err
 }
 
 // dropPages takes a part of a file out of the page cache, but for pages that are dirty or mapped.

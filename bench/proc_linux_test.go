@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"errors"
 	"os"
 	"testing"
 	"time"
@@ -41,8 +42,24 @@ func TestFamilyCountsSharedPagesOnce(t *testing.T) {
 	if err != nil || both < alone/2 || both > alone*5/4 {
 		t.Errorf("%d bytes with the child, %d before, %v", both, alone, err)
 	}
-	if sum, err := memoryField("/proc/self/status", "NoSuchField:"); err == nil {
-		t.Errorf("a field that is not there has %d bytes", sum)
+}
+
+func TestCountersOfThisProcessAndMachine(t *testing.T) {
+	anonymous, errAnonymous := processAnonymous(os.Getpid())
+	resident, errResident := processResident(os.Getpid())
+	peak, errPeak := processPeak(os.Getpid())
+	total, _ := memoryTotal()
+	available, _ := memoryAvailable()
+	if err := errors.Join(errAnonymous, errResident, errPeak); err != nil {
+		t.Fatal(err)
+	}
+	for _, bytes := range []int64{anonymous, resident, peak, available} {
+		if bytes < 1<<20 || bytes > total {
+			t.Errorf("%d bytes of %d", bytes, total)
+		}
+	}
+	if times := readMachineTimes(); times.busy < time.Second {
+		t.Errorf("%+v", times)
 	}
 }
 

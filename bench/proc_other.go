@@ -26,6 +26,10 @@ type machineTimes struct{ busy, stolen time.Duration }
 
 func readMachineTimes() machineTimes { return machineTimes{} }
 
+func processorModel() string         { return "" }
+func memoryTotal() (int64, bool)     { return 0, false }
+func memoryAvailable() (int64, bool) { return 0, false }
+
 func processDeviceBytes(int) (int64, error) { return 0, errNoProc }
 
 type mappings struct{}

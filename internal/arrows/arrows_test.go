@@ -274,6 +274,7 @@ var doors = map[string]string{
 	"github.com/agnivade/levenshtein":          "internal/config",
 	"github.com/rivo/uniseg":                   "cmd/hyperkv/top",
 	"github.com/youmark/pkcs8":                 "internal/tlsconfig",
+	"github.com/prometheus/procfs":             "bench",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
 }
 
