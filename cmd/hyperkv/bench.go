@@ -92,7 +92,7 @@ of them about three hours. Beside --out NAME.md it writes the chart NAME.svg.
 The cluster-* sections compare three nodes with Redis Cluster, a single HyperKV, and etcd if it is on
 PATH. They also measure how long a client stalls while nodes fail and restart.
 
-The "standard" profile, or "seed", runs SET, GET and a mix of both at target rates, and eight scenarios,
+The "standard" profile runs SET, GET and a mix of both at target rates, and eight scenarios,
 covering expiry, 10 and 50 clients, large values, eviction and memory pressure. The last two are
 skipped for a server that is given by its address.
 
@@ -541,7 +541,7 @@ func (f *benchFlags) runComparison(ctx context.Context, cmd *cobra.Command) erro
 }
 
 func (f *benchFlags) runProfile(ctx context.Context, cmd *cobra.Command) error {
-	if f.profile != "standard" && f.profile != "seed" {
+	if f.profile != "standard" {
 		return fmt.Errorf("unknown profile %q: standard or cache", f.profile)
 	}
 	plan, err := f.plan(cmd)

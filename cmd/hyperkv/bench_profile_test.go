@@ -11,11 +11,11 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// profileSeed runs the profile briefly. Whether the three promises are kept is up to the machine.
-func profileSeed(t *testing.T, args ...string) (results []bench.ProfileResult, text string) {
+// profileStandard runs the profile briefly. Whether the three promises are kept is up to the machine.
+func profileStandard(t *testing.T, args ...string) (results []bench.ProfileResult, text string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "results.json")
-	text, errs, failed := hyperkv(t, append([]string{"bench", "--profile", "seed", "-r", "2000", "--test-time", "200ms", "--json", file, "--html", file + ".html"}, args...)...)
+	text, errs, failed := hyperkv(t, append([]string{"bench", "--profile", "standard", "-r", "2000", "--test-time", "200ms", "--json", file, "--html", file + ".html"}, args...)...)
 	if failed && !strings.Contains(errs, "promises missed") {
 		t.Fatal(errs)
 	}
@@ -34,8 +34,8 @@ func needsFullServer(r bench.ProfileResult) bool {
 	return strings.HasPrefix(r.Name, "eviction") || r.Name == "memory pressure"
 }
 
-func TestProfileSeedHasElevenScenarios(t *testing.T) {
-	results, text := profileSeed(t, "--profile", "standard", "--subject", testkit.Binary(t)) // the other tests use the older name
+func TestProfileStandardHasElevenScenarios(t *testing.T) {
+	results, text := profileStandard(t, "--subject", testkit.Binary(t))
 	for _, r := range results[3:] {
 		if !strings.Contains(text, r.Name) {
 			t.Errorf("%q is not in\n%s", r.Name, text)
@@ -51,12 +51,12 @@ func TestProfileSeedHasElevenScenarios(t *testing.T) {
 }
 
 // A server that somebody else runs keeps its limit and its data.
-func TestProfileSeedEvictsNothingOfOthers(t *testing.T) {
+func TestProfileStandardEvictsNothingOfOthers(t *testing.T) {
 	s := testkit.StartBinary(t, "--disable-aof")
 	c := testkit.Connect(t, s)
 	testkit.Must(t, c, "SET", "mine", "kept")
 	_, port, _ := net.SplitHostPort(s.Addr)
-	results, _ := profileSeed(t, "-p", port)
+	results, _ := profileStandard(t, "-p", port)
 	for _, r := range results[3:] {
 		if needsFullServer(r) && r.Verdict != bench.NotMeasured || !needsFullServer(r) && r.Verdict != bench.Pass {
 			t.Errorf("%s: %s", r.Name, r.Verdict)
