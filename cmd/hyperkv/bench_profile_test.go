@@ -7,12 +7,23 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/bench"
 	"hyperkv/internal/testkit"
 )
 
+// A profileResult is a part of what --json writes for a promise or a scenario.
+type profileResult struct {
+	Name, Verdict    string
+	Rate             float64 `json:"required_rate"`
+	Offered, Fastest struct {
+		OfferedRate float64 `json:"offered_rate"`
+		Evicted     int64   `json:"evicted_keys"`
+		BytesOut    int64   `json:"bytes_sent"`
+		ErrorTexts  []any   `json:"error_texts"`
+	}
+}
+
 // profileStandard runs the profile briefly. Whether the three promises are kept is up to the machine.
-func profileStandard(t *testing.T, args ...string) (results []bench.ProfileResult, text string) {
+func profileStandard(t *testing.T, args ...string) (results []profileResult, text string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "results.json")
 	text, errs, failed := hyperkv(t, append([]string{"bench", "--profile", "standard", "-r", "2000", "--test-time", "200ms", "--json", file, "--html", file + ".html"}, args...)...)
@@ -30,7 +41,7 @@ func profileStandard(t *testing.T, args ...string) (results []bench.ProfileResul
 	return results, text
 }
 
-func needsFullServer(r bench.ProfileResult) bool {
+func needsFullServer(r profileResult) bool {
 	return strings.HasPrefix(r.Name, "eviction") || r.Name == "memory pressure"
 }
 
@@ -40,9 +51,9 @@ func TestProfileStandardHasElevenScenarios(t *testing.T) {
 		if !strings.Contains(text, r.Name) {
 			t.Errorf("%q is not in\n%s", r.Name, text)
 		}
-		want := bench.Pass
+		want := "pass"
 		if needsFullServer(r) && r.Fastest.Evicted == 0 && r.Fastest.BytesOut < 4<<20 {
-			want = bench.NotMeasured // a busy machine wrote too little
+			want = "not measured" // a busy machine wrote too little
 		}
 		if r.Verdict != want || r.Fastest.Evicted > 0 && !needsFullServer(r) {
 			t.Errorf("%s: %s, %d evicted, %v", r.Name, r.Verdict, r.Fastest.Evicted, r.Fastest.ErrorTexts)
@@ -58,7 +69,7 @@ func TestProfileStandardEvictsNothingOfOthers(t *testing.T) {
 	_, port, _ := net.SplitHostPort(s.Addr)
 	results, _ := profileStandard(t, "-p", port)
 	for _, r := range results[3:] {
-		if needsFullServer(r) && r.Verdict != bench.NotMeasured || !needsFullServer(r) && r.Verdict != bench.Pass {
+		if needsFullServer(r) && r.Verdict != "not measured" || !needsFullServer(r) && r.Verdict != "pass" {
 			t.Errorf("%s: %s", r.Name, r.Verdict)
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"os/signal"
 	"runtime"
@@ -104,7 +105,16 @@ func TestDiskSweepComparesWithKvrocks(t *testing.T) {
 	if failed {
 		t.Fatal(out, errs)
 	}
-	sweep, err := readSweep("run.json")
+	var sweep struct {
+		Loads []struct {
+			Name  string
+			Turns []struct {
+				CPUMicros      []float64 `json:"server_cpu_us_per_request"`
+				AnonymousBytes int64     `json:"anonymous_bytes"`
+			}
+		}
+	}
+	err := json.Unmarshal([]byte(read(t, "run.json")), &sweep)
 	if err != nil || len(sweep.Loads) != 2 || !strings.Contains(out, "Kvrocks 2.") || !strings.Contains(out, "lmdb: HGETALL, zipf, hashes of 16") {
 		t.Fatal(err, out)
 	}

@@ -34,7 +34,7 @@ func BenchmarkRun(b *testing.B) {
 }
 
 func BenchmarkCompile(b *testing.B) {
-	source, err := os.ReadFile("../../bench/scripts/rate_limiter.lua")
+	source, err := os.ReadFile("../../bench/internal/comparison/scripts/rate_limiter.lua")
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -68,3 +68,15 @@ func Cores(n int) string {
 	}
 	return fmt.Sprintf("%d cores", n)
 }
+
+// Micros formats microseconds, and a dash for 0.
+func Micros(us float64) string {
+	if us == 0 {
+		return "–"
+	}
+	digits := 2
+	if us < 0.1 {
+		digits = 3
+	}
+	return strconv.FormatFloat(us, 'f', digits, 64)
+}

@@ -155,25 +155,13 @@ func BenchmarkWorkloads(b *testing.B) {
 
 func runWorkloads(b *testing.B, address string, keys uint64, loads ...workload) {
 	for _, load := range loads {
-		w := bench.Workload{Pipeline: cmp.Or(load.pipeline, 16), InOrder: load.inOrder, Keys: bench.Keys{Count: keys}}
+		mix := bench.Mix{Commands: load.commands, InOrder: load.inOrder, Pipeline: cmp.Or(load.pipeline, 16), Keys: keys}
 		if load.valueBytesMax > 0 {
-			w.DataMin, w.DataMax = 16, load.valueBytesMax
-		}
-		for _, command := range load.commands {
-			op, err := bench.Builtin(command, 1)
-			if err != nil {
-				op, err = bench.Template(command, 1)
-			}
-			if err != nil {
-				b.Fatal(err)
-			}
-			w.Ops = append(w.Ops, op)
+			mix.DataMin, mix.DataMax = 16, load.valueBytesMax
 		}
 		b.Run(load.name, func(b *testing.B) {
-			w.Requests = int64(b.N)
-			result, err := bench.Run(b.Context(), bench.Target{Network: "tcp", Address: address}, w)
-			if err != nil || result.Errors > 0 {
-				b.Fatal(err, result.ErrorTexts)
+			if err := mix.Send(b.Context(), address, int64(b.N)); err != nil {
+				b.Fatal(err)
 			}
 		})
 	}

@@ -12,7 +12,7 @@ import (
 
 // BenchmarkJob runs what a queue runs for each of its jobs, with a Redis that costs nothing.
 func BenchmarkJob(b *testing.B) {
-	source, err := os.ReadFile("../../../bench/scripts/queue_job.lua")
+	source, err := os.ReadFile("../../../bench/internal/comparison/scripts/queue_job.lua")
 	if err != nil {
 		b.Fatal(err)
 	}
