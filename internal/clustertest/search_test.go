@@ -186,7 +186,7 @@ func TestSearchAnswersAsOnASingleServer(t *testing.T) {
 				}
 
 				s.client(c).Expect("SET other 1;MULTI;FT.DROPINDEX books DD;EXEC", "OK; OK; QUEUED; [ERR in a cluster…]")
-				s.client(c).Expect("FT.DROPINDEX books DD;EXISTS other;FT.DROPINDEX books DD", "OK; 1; Unknown index name")
+				s.client(c).Expect("FT.DROPINDEX books DD;EXISTS other;FT.DROPINDEX books DD", "OK; 1; Unknown Index name")
 				x.Expect("FT._LIST;"+createBooks+";"+count, "(empty array); OK; [0]")
 			})
 		})
@@ -231,7 +231,7 @@ func TestIndexesBelongToTheCluster(t *testing.T) {
 			tell(t, flags, func(s story) {
 				x, y := s.client(a), s.client(b)
 				level := func() int { return s.Status(a).Topology.Level }
-				if x.Expect("FT.CREATE i SCHEMA;FT.DROPINDEX i;FLUSHALL", "Fields…; Unknown index name; OK"); level() >= topology.FifthLevel {
+				if x.Expect("FT.CREATE i SCHEMA;FT.DROPINDEX i;FLUSHALL", "Fields…; Unknown Index name; OK"); level() >= topology.FifthLevel {
 					s.Error("commands that made no index have raised the level")
 				}
 				if x.Expect("FT.CREATE i SCHEMA t TEXT;SELECT 2;FT.CREATE j PREFIX 1 j: SCHEMA t TEXT;HSET j:1 t word n 1", "OK; OK; OK; 2"); level() != topology.FifthLevel {

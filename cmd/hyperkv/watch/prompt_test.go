@@ -34,8 +34,8 @@ func TestPrompt(t *testing.T) {
 	f("FLUSHDB", "cannot be undone")
 	f("ft.dropindex books dd", "FT.DROPINDEX cannot be undone")
 	f("FT.DROP KEEPDOCS", "FT.DROP cannot be undone") // of an index with that name
-	f("FT.DROPINDEX DD", "Unknown index name")
-	f("FT.DROP books keepdocs", "Unknown index name")
+	f("FT.DROPINDEX DD", "Unknown Index name")
+	f("FT.DROP books keepdocs", "Unknown Index name")
 
 	// Long replies.
 	f("SETRANGE long 2000000 x", "2000001")

@@ -97,7 +97,7 @@ func startDeletion(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	by.gathering.reading = engine.Reading{Level: engine.ReadLinearizable}
 	engine.Query(s, c, args, func(w *resp.Writer) error {
 		var reports []*report
-		err := server.execute(by, name, errUnknownIndex, func(r *run) {
+		err := server.execute(by, name, errNothingToDrop, func(r *run) {
 			if !by.mayUse(r.index.Index, users.Read|users.Write) {
 				r.fail(errNoPermission)
 			}

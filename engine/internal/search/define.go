@@ -151,7 +151,9 @@ func dropWith(c *shard.Call, deletesDocuments bool) error {
 	s, by := serverOf(c.Set()), callerOf(c)
 	all := s.catalog.Load()
 	at, err := own(all, by, c.Args[1])
-	if err != nil {
+	if err == errUnknownIndex {
+		return errNothingToDrop
+	} else if err != nil {
 		return err
 	}
 	x := all.indexes[at]

@@ -138,12 +138,14 @@ const commonSyntax = "[TIMEOUT milliseconds] [PARAMS count parameter(name value)
 // Clients compare some of these texts with Redis'.
 const (
 	errUnknownIndex resp.Error = "Unknown index name"
-	errIndexExists  resp.Error = "Index already exists"
-	errNoPermission resp.Error = "NOPERM User does not have the required permissions to query the index"
-	errTimeout      resp.Error = "Timeout limit was reached"
-	errShutdown     resp.Error = "ERR the server is shutting down"
-	errIndexMemory  resp.Error = "OOM the index lacks documents for which there is no memory: delete keys, or raise max_memory or the quota"
-	errQueryMemory  resp.Error = "OOM the query needs more memory than queries and cursors may have: narrow it, or load fewer fields"
+	// errNothingToDrop has a capital I, as in Redis Stack. Some libraries compare the whole text, and some look for it.
+	errNothingToDrop resp.Error = "Unknown Index name"
+	errIndexExists   resp.Error = "Index already exists"
+	errNoPermission  resp.Error = "NOPERM User does not have the required permissions to query the index"
+	errTimeout       resp.Error = "Timeout limit was reached"
+	errShutdown      resp.Error = "ERR the server is shutting down"
+	errIndexMemory   resp.Error = "OOM the index lacks documents for which there is no memory: delete keys, or raise max_memory or the quota"
+	errQueryMemory   resp.Error = "OOM the query needs more memory than queries and cursors may have: narrow it, or load fewer fields"
 )
 
 // errNoSuchIndex has the words of Redis 8 and those of Redis Stack, since clients look for either.

@@ -187,17 +187,9 @@ var operators = []operator{
 	{"+", 4, arithmetic(func(x, y float64) float64 { return x + y })},
 	{"-", 4, arithmetic(func(x, y float64) float64 { return x - y })},
 	{"*", 5, arithmetic(func(x, y float64) float64 { return x * y })},
-	{"/", 5, arithmetic(divide)},
+	{"/", 5, arithmetic(func(x, y float64) float64 { return x / y })},
 	{"%", 5, arithmetic(math.Mod)},
 	{"^", powerRank, arithmetic(math.Pow)},
-}
-
-// divide gives NaN for a division by zero.
-func divide(x, y float64) float64 {
-	if y == 0 {
-		return math.NaN()
-	}
-	return x / y
 }
 
 // arithmetic gives Null if an operand is absent.

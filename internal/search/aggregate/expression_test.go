@@ -27,7 +27,7 @@ func compute(text string) (result string, err error) {
 
 func TestExpressions(t *testing.T) {
 	for text, want := range map[string]string{
-		"1 + 2*3 - 4/8": "6.5", "2^3^2": "512", "10-3-2": "5", "-@n^2": "4", "7 % 4 * 2": "6", "1/3": "0.333333333333", "1/0": "nan", "1e3+$p": "1005",
+		"1 + 2*3 - 4/8": "6.5", "2^3^2": "512", "10-3-2": "5", "-@n^2": "4", "7 % 4 * 2": "6", "1/3": "0.333333333333", "1/0": "inf", "0/0": "nan", "1e3+$p": "1005",
 		"1 < 2 && 2 <= 1 || !0": "1", "!1 == 0": "1", "@n == '2.0'": "1", "@s > 'Aa'": "1",
 		"@x == NULL": "1", "@x != 1": "1", "@x < 1": "0", "@x + 1": "null", "exists(@x)": "0", "case(exists(@x), 'a' + 1, 3)": "3",
 		"upper(@s)": "AB,C", "LOWER(@s)": "ab,c", "strlen('é')": "2", "contains('aaa', 'aa')": "2", "startswith(@s, 'Ab')": "1",

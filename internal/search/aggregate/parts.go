@@ -111,8 +111,10 @@ type divided struct {
 func dividedOf(c *reducerCall) divided {
 	switch c.function {
 	case "COUNT":
-		return divided{c.begin, sum}
-	case "SUM", "MIN", "MAX":
+		return divided{c.begin, sumOr(NumberOf(0))}
+	case "SUM":
+		return divided{sumOr(null), c.begin}
+	case "MIN", "MAX":
 		return divided{c.begin, c.begin}
 	case "AVG":
 		return divided{partialAverage, mergeAverages}

@@ -33,7 +33,7 @@ var reducers = map[string]struct {
 	args  int
 	begin func(c *reducerCall, meter Meter) reducer
 }{
-	"COUNT": {0, count}, "SUM": {1, sum}, "AVG": {1, average}, "STDDEV": {1, deviation}, "MIN": {1, extreme(1)}, "MAX": {1, extreme(-1)},
+	"COUNT": {0, count}, "SUM": {1, sumOr(NumberOf(math.NaN()))}, "AVG": {1, average}, "STDDEV": {1, deviation}, "MIN": {1, extreme(1)}, "MAX": {1, extreme(-1)},
 	"COUNT_DISTINCT": {1, distinct}, "COUNT_DISTINCTISH": {1, distinct}, "TOLIST": {1, distinct},
 	"QUANTILE": {2, quantile}, "RANDOM_SAMPLE": {2, sample}, "FIRST_VALUE": {1, first},
 }
@@ -107,9 +107,18 @@ func count(*reducerCall, Meter) reducer {
 	return reducer{func([]Value) { n++ }, func() Value { return NumberOf(n) }}
 }
 
-func sum(c *reducerCall, _ Meter) reducer {
-	total := 0.0
-	return c.ofNumbers(func(n float64) { total += n }, func() float64 { return total })
+// sumOr is a sum that has some other result if there are no numbers.
+func sumOr(none Value) func(*reducerCall, Meter) reducer {
+	return func(c *reducerCall, _ Meter) reducer {
+		total, hasNumber := 0.0, false
+		r := c.ofNumbers(func(n float64) { total, hasNumber = total+n, true }, nil)
+		return reducer{r.add, func() Value {
+			if !hasNumber {
+				return none
+			}
+			return NumberOf(total)
+		}}
+	}
 }
 
 func average(c *reducerCall, _ Meter) reducer {

@@ -75,15 +75,21 @@ func compare(r *rand.Rand, q condition, v []float32, matches []*document, ask fu
 		slices.SortStableFunc(matches, func(a, b *document) int { return cmp.Compare(highest(a), highest(b)) })
 		return ask("FT.SEARCH", q.text, "NOCONTENT SORTBY n DESC LIMIT 2 5"), keys(matches[min(2, len(matches)):min(7, len(matches))], len(matches))
 	case 2:
-		sum, bytes := 0.0, 0
+		sum, bytes := "nan", "nan"
+		add := func(to *string, n float64) {
+			before, _ := strconv.ParseFloat(strings.TrimPrefix(*to, "nan"), 64) // 0 for the first
+			*to = fmt.Sprint(before + n)
+		}
 		for _, d := range matches {
-			n, _ := d.number()
-			if sum += n; d.Body != nil {
-				bytes += len(*d.Body)
+			if n, exists := d.number(); exists {
+				add(&sum, n)
+			}
+			if d.Body != nil {
+				add(&bytes, float64(len(*d.Body)))
 			}
 		}
 		if want = []string{"0"}; len(matches) > 0 {
-			want = []string{"1", "count", strconv.Itoa(len(matches)), "sum", fmt.Sprint(sum), "bytes", strconv.Itoa(bytes)}
+			want = []string{"1", "count", strconv.Itoa(len(matches)), "sum", sum, "bytes", bytes}
 		}
 		return ask("FT.AGGREGATE", q.text, "APPLY strlen(@body) AS b GROUPBY 0 REDUCE COUNT 0 AS count REDUCE SUM 1 @n AS sum REDUCE SUM 1 @b AS bytes"), want
 	}

@@ -213,7 +213,7 @@ func (u *Update) beginValue(v value) {
 	p, f, content := u.part, &u.part.Fields[v.field], u.bytes[v.begin:v.end]
 	if column := u.layout.sortColumns[v.field]; column >= 0 && u.columns[column] == nil {
 		sortKey := content
-		if !f.Unnormalized && !f.CaseSensitive && !(p.OnJSON && f.Type == schema.Tag) {
+		if !f.Unnormalized && !f.CaseSensitive && !p.OnJSON {
 			u.scratch = text.AppendLower(u.scratch[:0], content)
 			sortKey = u.scratch
 		}
