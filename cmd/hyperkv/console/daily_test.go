@@ -270,3 +270,27 @@ func TestDailyWorkNeedsTheUsersPermissions(t *testing.T) {
 	has(t, v.editKey("hers", stale, "delete", nil), "409 ")
 	has(t, v.editKey("hers", v.key("hers", ""), "delete", nil), "200 ")
 }
+
+// "Go on anyway" sends no version. The key and the element must still be there.
+func TestEditsWithoutAVersion(t *testing.T) {
+	t.Parallel()
+	s, c, v := loggedIn(t)
+	testkit.Must(t, c, "HSET", "hash", "a", "1")
+	testkit.Must(t, c, "SADD", "set", "a", "b")
+	testkit.Must(t, c, "XADD", "stream", "*", "f", "v")
+	for _, kind := range []string{"hash", "set", "stream"} {
+		has(t, v.edit(kind, kind+" remove", "1-1", "", ""), "409 ")
+		has(t, v.edit("gone", kind+" delete", "", "", ""), "409 ")
+		has(t, v.edit(kind, "string delete", "", "", ""), "409 ")
+	}
+
+	// A member that is changed would lose its TTL if that could not be read.
+	testkit.Must(t, c, "ACL", "SETUSER", "job", "on", ">secret", "~*", "+@all", "-spexpiretime")
+	job := s.visit(t)
+	has(t, job.login("job", "secret"), "200 ")
+	has(t, job.edit("set", "set change", "a", "c", ""), "403 ", "spexpiretime")
+
+	has(t, v.edit("set", "set remove", "b", "", ""), "200 ")
+	has(t, v.edit("set", "set delete", "", "", ""), "200 ")
+	testkit.Expect(t, c, "(integer) 0", "EXISTS", "set")
+}

@@ -44,7 +44,7 @@ var (
 	pastedPrompt = regexp.MustCompile(`^(?:db(\d+)|(\S+:\d+)(?:\[(\d+)\])?|redis|valkey|hyperkv|)(\(TX\))?>(?:[ \t]+|$)`)
 	// pastedReply matches the lines between the prompts of a copied session.
 	pastedReply = regexp.MustCompile(`^(?:["(]|\d+[)#~] |(?:OK|QUEUED|PONG|none|string|hash|list|set|zset|stream)$)`)
-	quotedWord  = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"|'(?:\\'|[^'])*'`)
+	quotedWord  = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|'(?:\\'|[^'])*'`)
 	// printedEscape matches what the page prints for a byte. Outside double quotes, redis-cli would take the characters as they are.
 	printedEscape    = regexp.MustCompile(`\\(?:x[[:xdigit:]]{2}|[nrt\\])`)
 	typographicQuote = regexp.MustCompile(`(?:^|\s)[“”„‘’«]`)

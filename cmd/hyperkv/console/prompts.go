@@ -56,8 +56,8 @@ func (s *session) run(_ context.Context, q commandLine) (commandAnswer, error) {
 	if len(q.Tab) > tabBytesMax {
 		return commandAnswer{}, refusal{http.StatusBadRequest, "The ID of the tab is too long."}
 	}
-	if !isOneCommand(q.Line, s.isCommand) {
-		return commandAnswer{}, refusal{http.StatusBadRequest, "A request runs one line: outside quotes, it may have no NUL byte, and no command name after a line break."}
+	if strings.ContainsAny(q.Line, "\r\n\x00") {
+		return commandAnswer{}, refusal{http.StatusBadRequest, "A request runs one line, without line breaks or NUL bytes."}
 	}
 	p, fresh, err := s.prompts.take(q.Tab, func() *tabPrompt {
 		ctx, hangUp := context.WithCancel(s.ctx)
@@ -81,17 +81,6 @@ func (s *session) run(_ context.Context, q commandLine) (commandAnswer, error) {
 	}
 	answer := p.prompt.RunIn(state, q.Line, q.Confirmed)
 	return commandAnswer{answer, p.prompt.State(), table}, nil
-}
-
-// isOneCommand is false for text of which a second command would become arguments of the first, or which a NUL byte would cut short.
-func isOneCommand(text string, isCommand func(name string) bool) bool {
-	unquoted := strings.TrimSpace(quotedWord.ReplaceAllString(text, `""`))
-	for _, line := range lineBreak.Split(unquoted, -1)[1:] {
-		if words := strings.Fields(line); len(words) > 0 && isCommand(words[0]) {
-			return false
-		}
-	}
-	return !strings.ContainsRune(unquoted, 0)
 }
 
 // take returns the prompt of a tab for one line. fresh reports that create has made the prompt.

@@ -34,19 +34,13 @@ type EditRequest struct {
 	// ExpiresAtMillis is the element's expiry time that "expire-element" replaces, as the user has seen it; 0 if unknown.
 	ExpiresAtMillis int64
 	// Version is the state of the key that the action expects; "create" and a string's "change" need none. Without a
-	// Version, the key only needs to have the Type, and what is to be deleted or removed may be gone already.
+	// Version, the key only needs to have the Type.
 	Version *Version
 }
 
 // hasSeen reports whether an element is the one that the user has seen.
 func (q *EditRequest) hasSeen(element []byte) bool {
 	return digest(element) == cmp.Or(q.SeenRow, q.Seen)
-}
-
-// removesByName reports whether the request removes an element whatever its state, and so succeeds if the element is gone.
-func (q *EditRequest) removesByName() bool {
-	return q.Action == "remove" && q.Version == nil && q.SeenRow == "" && q.SeenBytes == 0 &&
-		(q.Type == "set" || q.Type == "stream" || q.Type == "hash" && q.Seen == "")
 }
 
 var (
@@ -71,7 +65,7 @@ func edit(c *Client, q *EditRequest, valueBytesMax int64) error {
 		return err
 	case int64(len(q.Value)) > valueBytesMax:
 		return fmt.Errorf("%w: the value is longer than %s", ErrRequest, quantity.Bytes(valueBytesMax))
-	case q.Seconds < 0 && (q.Action == "expire" || q.Action == "expire-element"):
+	case q.Seconds < 0:
 		return fmt.Errorf("%w: a TTL cannot be negative", ErrRequest)
 	case q.Action == "delete", q.Action == "expire", q.Action == "rename", q.Action == "replace":
 		return l.editKey(q)
@@ -168,9 +162,7 @@ func planOf(q *EditRequest) (p plan, err error) {
 		require(errChanged, unchanged, "HGET", key, name)
 		run("HSETEX", key, "FXX", "KEEPTTL", "FIELDS", "1", name, value)
 	case "hash remove":
-		if !q.removesByName() {
-			requireField()
-		}
+		requireField()
 		run("HDEL", key, name)
 	case "hash expire-element":
 		requireField()
@@ -197,9 +189,7 @@ func planOf(q *EditRequest) (p plan, err error) {
 			p.replaces = true
 		}
 	case "set remove":
-		if !q.removesByName() {
-			require(errChanged, present, "SISMEMBER", key, name)
-		}
+		require(errChanged, present, "SISMEMBER", key, name)
 		run("SREM", key, name)
 	case "set expire-element":
 		require(errChanged, present, "SISMEMBER", key, name)
@@ -249,7 +239,7 @@ func (l leader) editCollection(q *EditRequest) error {
 	if err == errBusy && q.Version != nil {
 		return ErrKeyChanged
 	}
-	if err == nil && reply.Kind == resp.KindInt && reply.Int == 0 && (q.Type == "hash" && q.Action == "change" || q.Action == "remove" && !q.removesByName()) {
+	if err == nil && reply.Kind == resp.KindInt && reply.Int == 0 && (q.Type == "hash" && q.Action == "change" || q.Action == "remove") {
 		return errChanged
 	}
 	return err

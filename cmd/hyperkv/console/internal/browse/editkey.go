@@ -71,17 +71,13 @@ func (l leader) keyCommand(q *EditRequest) (command []string, errIfZero, err err
 }
 
 func (l leader) checkKey(q *EditRequest) error {
-	key := string(q.Key)
-	// These commands work on any type, and create no key.
-	unconditional := q.Version == nil && (q.Action == "delete" || q.Action == "expire")
-	if q.Type == "" || unconditional && !l.Allows("TYPE", key) {
+	if q.Type == "" {
 		return nil
 	}
+	key := string(q.Key)
 	switch kind, err := l.do("TYPE", key); {
 	case err != nil:
 		return err
-	case kind.Text() == "none" && unconditional:
-		return nil
 	case kind.Text() != q.Type:
 		return errGone
 	case q.Version == nil:
