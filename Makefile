@@ -29,7 +29,7 @@ SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
 	$(addprefix internal/,aof arrows cardinality glob lua/serial lua/stdlib quantity rdb replace slot topology vector xxh3)
 
 # All tests of these packages need processes, namespaces or other programs, so `make test` does not link them.
-SYSTEM := $(addprefix internal/systemtest/,chaos cluster guest limits migration packaging packaging/container process released replication sites) \
+SYSTEM := $(addprefix internal/systemtest/,chaos cluster guest limits migration packaging packaging/container process replication sites) \
 	deploy/monitoring examples python
 # The tests of whole processes run in PLAIN, but for those of storage and limits. They take longest, so they start early.
 SYSTEMTEST = $(filter-out %/storage %/limits,$(shell $(GO) list -e ./internal/systemtest/...))

@@ -71,23 +71,6 @@ func BinaryWithoutJSON(t testing.TB) string {
 	return binaryOfCommit(t, CommitWithoutJSON, buildWithoutJSONOnce)
 }
 
-// SourceOfCommit returns a temporary folder with these paths of the tree as a commit has them.
-func SourceOfCommit(t testing.TB, commit string, paths ...string) string {
-	t.Helper()
-	needCommit(t, commit)
-	tree, err := moduleRoot()
-	if err != nil {
-		t.Fatal(err)
-	}
-	const script = `tree=$1; shift; git -C "$tree" archive -o "$PWD/source.tar" "$@"; tar -xf source.tar`
-	extract := exec.Command("sh", append([]string{"-ec", script, "sh", tree, commit}, paths...)...)
-	extract.Dir = t.TempDir()
-	if out, err := extract.CombinedOutput(); err != nil {
-		t.Fatalf("extract %s: %v\n%s", commit, err, out)
-	}
-	return extract.Dir
-}
-
 func needCommit(t testing.TB, commit string) {
 	t.Helper()
 	Slow(t)
