@@ -79,14 +79,9 @@ func (t *longTask) setKind(kind scriptKind) {
 
 func (t *longTask) runs(kind scriptKind) bool { return t.kind.Load() == uint32(kind) }
 
-// KillScript ends a script of one kind that takes long, and takes back what it has changed. answer is
+// KillBusyScript ends a script of one kind that makes the server BUSY, and takes back what it has changed. answer is
 // called once, by any goroutine, and must not wait; an error says why none was ended. The script itself
 // answers, between two commands: the one under way may yet change more than can be taken back.
-func (e *Engine) KillScript(function bool, answer func(error)) {
-	e.killScript(function, killScope{}, answer)
-}
-
-// KillBusyScript is KillScript for a script that makes the server BUSY, and leaves all others alone.
 func (e *Engine) KillBusyScript(function bool, answer func(error)) {
 	e.killScript(function, killScope{onlyBusy: true}, answer)
 }

@@ -54,7 +54,7 @@ func (cs *clusterSession) awaitsScripts(c *Command) bool {
 	return shared != nil && !cs.proxy.on && !shared.Known() && !cs.stalled()
 }
 
-// KillScriptFor is KillScript for a client. A client that does not follow MOVED sees the cluster as one server, so a script
+// KillScriptFor is SCRIPT KILL for a client: KillBusyScript for any script that takes long. A client that does not follow MOVED sees the cluster as one server, so a script
 // that keeps another node BUSY comes before one that has only just begun on this node. A user who is
 // confined to some databases ends only its own.
 func (e *Engine) KillScriptFor(s *Session, function bool, answer func(error)) {

@@ -137,9 +137,6 @@ type Engine struct {
 	// IsSiteCopy says that the dataset came from an active-active site, without the CRDT metadata: see rdb.AuxSiteCopy.
 	IsSiteCopy atomic.Bool
 
-	// Deprecated: OneProcessor has no effect. Loops prefetch on any number of processors.
-	OneProcessor atomic.Bool
-
 	// foreignOnly sends all work to the shards' keepers (shard_inline: no).
 	foreignOnly bool
 

@@ -58,9 +58,7 @@ func (s *Scratch) RunChange(change *SharedChange) {
 	}
 }
 
-// Run runs a command that Shares, and returns its reply in RESP. The node's gate has passed the command.
-func (s *Scratch) Run(args [][]byte, fromPrimary bool) []byte { return s.run(0, args, fromPrimary) }
-
+// run runs a command that Shares, and returns its reply in RESP. The node's gate has passed the command.
 func (s *Scratch) run(database int, args [][]byte, fromPrimary bool) []byte {
 	e, session := s.engine, s.client.session
 	e.tenants.triesCommand.Store(true)

@@ -100,7 +100,7 @@ func script(keys []string, body string) []string {
 // killScript is SCRIPT KILL or FUNCTION KILL, and where its answer comes.
 func killScript(e *Engine, function bool) <-chan error {
 	answer := make(chan error, 1)
-	e.KillScript(function, func(err error) { answer <- err })
+	e.killScript(function, killScope{}, func(err error) { answer <- err })
 	return answer
 }
 

@@ -25,12 +25,6 @@ type Target interface {
 	End() error
 }
 
-// CopyRDB shows an RDB file to t; nothing may stand behind it. note, if it is set, is told of what
-// the file has that nobody here can read, and that is left out.
-func CopyRDB(ctx context.Context, src io.Reader, t Target, note func(what string)) error {
-	return RDB{Note: note}.copyFrom(ctx, src, t)
-}
-
 // copyFrom reads src in the place of the file.
 func (s RDB) copyFrom(ctx context.Context, src io.Reader, t Target) error {
 	f, err := rdb.OpenFile(src)

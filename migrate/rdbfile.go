@@ -15,7 +15,7 @@ type RDB struct {
 	Path string
 	// Wrap, if set, comes between the file and its reader, to see how far it is.
 	Wrap func(io.Reader) io.Reader
-	// Note, if set, is told what is left out (see CopyRDB).
+	// Note, if set, is told what the file has that nobody here can read, and that is left out.
 	Note func(what string)
 	// Lacks, if set, is told in the place of Note what the file says that its writer has left out.
 	Lacks func(what string)

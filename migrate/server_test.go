@@ -147,7 +147,7 @@ func TestEmptyKeys(t *testing.T) {
 	var seen []string
 	file := "REDIS0009\xfe\x00\x01\x01l\x00\x0b\x01i\x08\x02\x00\x00\x00\x00\x00\x00\x00\x10\x01h\x07\x07\x00\x00\x00\x00\x00\xff" +
 		"\x00\x01s\x00\x01\x01m\x01\x01a\xff\x00\x00\x00\x00\x00\x00\x00\x00"
-	if err := CopyRDB(context.Background(), strings.NewReader(file), naming{&seen}, nil); err != nil {
+	if err := (RDB{}).copyFrom(context.Background(), strings.NewReader(file), naming{&seen}); err != nil {
 		t.Fatal(err)
 	}
 	if have := strings.Join(seen, " "); have != "s m" {

@@ -21,7 +21,7 @@ type Sync struct {
 	// Wrap, if set, comes between the stream and its reader; size is how much will come, 0
 	// if the server has not said so.
 	Wrap func(src io.Reader, size int64) io.Reader
-	// Note, if set, is told what is left out (see CopyRDB).
+	// Note, if set, is told what the file has that nobody here can read, and that is left out.
 	Note func(what string)
 	// Lacks, if set, is told in the place of Note what the server says that it has left out.
 	Lacks func(what string)

@@ -126,7 +126,7 @@ func TestSyncVersion(t *testing.T) {
 			t.Fatal(err)
 		}
 		keys := 0
-		if err := CopyRDB(context.Background(), src, counting{&keys}, nil); err != nil || keys != 1 {
+		if err := (RDB{}).copyFrom(context.Background(), src, counting{&keys}); err != nil || keys != 1 {
 			t.Errorf("%d keys, %v", keys, err)
 		}
 		<-over

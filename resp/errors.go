@@ -63,9 +63,7 @@ const (
 	ErrLoading         Error = "LOADING Redis is loading the dataset in memory"
 	ErrBusyScript      Error = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE."
 	ErrBusyFunction    Error = "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE."
-	ErrBusyModule      Error = "BUSY Redis is busy running a module command."
 	ErrNotBusy         Error = "NOTBUSY No scripts in execution right now."
-	ErrUnkillable      Error = "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command."
 	ErrMasterDown      Error = "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."
 	ErrMisconf         Error = "MISCONF Redis is configured to save RDB snapshots, but it's currently unable to persist to disk. Commands that may modify the data set are disabled, because this instance is configured to report errors during writes if RDB snapshotting fails (stop-writes-on-bgsave-error option). Please check the Redis logs for details about the RDB error."
 	ErrReadOnly        Error = "READONLY You can't write against a read only replica."
@@ -81,9 +79,6 @@ const (
 	ErrBusyGroup       Error = "BUSYGROUP Consumer Group name already exists"
 	ErrCrossSlot       Error = "CROSSSLOT Keys in request don't hash to the same slot"
 	ErrClusterDown     Error = "CLUSTERDOWN The cluster is down"
-	ErrClusterReadOnly Error = "CLUSTERDOWN The cluster is down and only accepts read commands"
-	ErrSlotUnbound     Error = "CLUSTERDOWN Hash slot not served"
-	ErrTryAgain        Error = "TRYAGAIN Multiple keys request during rehashing of slot"
 	ErrMaxClients      Error = "ERR max number of clients reached"
 	ErrBadDumpPayload  Error = "ERR DUMP payload version or checksum are wrong"
 	ErrNoSuchClient    Error = "ERR No such client"
@@ -151,11 +146,6 @@ func InvalidExpire(cmd string) Error {
 // subscribed.
 func NotInSubscribe(cmd string) Error {
 	return Error("ERR Can't execute '" + strings.ToLower(cmd) + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
-}
-
-// MisconfAOF is the answer to a write while the log cannot be written.
-func MisconfAOF(reason string) Error {
-	return Error("MISCONF Errors writing to the AOF file: " + reason)
 }
 
 // ExecAborted is the answer to EXEC when a check of the whole transaction

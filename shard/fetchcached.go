@@ -125,18 +125,6 @@ func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bo
 	return f, false
 }
 
-// Lease is Begin for a caller that cannot wait. It returns nil unless all values are cached.
-//
-// Deprecated: Use Begin.
-func (c *CachedFetcher) Lease(set *Set, needs Needs, f *CachedFetch) *Lease {
-	l, pending := c.Begin(set, needs, f)
-	if pending != nil {
-		pending.failed = true
-		return pending.Finish()
-	}
-	return l
-}
-
 // Begin is steps 2 and 3, for a Clone of the needs that Find was given. It returns a lease if all values are cached, a
 // PendingFetch if the disk has to read some, and neither for a nil fetch or a failure. The caller holds no turn.
 func (c *CachedFetcher) Begin(set *Set, needs Needs, f *CachedFetch) (*Lease, *PendingFetch) {

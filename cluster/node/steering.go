@@ -162,8 +162,8 @@ func (n *Node) govern() {
 		}
 		s := n.Status()
 		c := s.Conditions()
-		if c.Filling = s.Filling; s.Topology.Next().PlaceUnder(c) {
-			n.changeFrom(s, func(t *topology.Topology) error { t.PlaceUnder(c); return nil })
+		if c.Filling = s.Filling; s.Topology.Next().Place(c) {
+			n.changeFrom(s, func(t *topology.Topology) error { t.Place(c); return nil })
 			s = n.Status()
 		}
 		n.transferAll(n.ctx, s.Topology, slices.DeleteFunc(s.Transfers(), func(t topology.Transfer) bool { return !s.Reports[t.From].Reachable }))

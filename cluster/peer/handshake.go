@@ -262,12 +262,6 @@ func Introduce(conn net.Conn, o Options, to string) error {
 	return err
 }
 
-// Admit is the callee's part of the same, and returns who calls.
-func Admit(conn net.Conn, o Options) (from string, err error) {
-	caller, err := IdentifyCaller(conn, o)
-	return caller.ID, err
-}
-
 // IdentifyCallee is Introduce, and returns who answers.
 func IdentifyCallee(conn net.Conn, o Options, to string) (Identity, error) {
 	return (&Network{o: o}).introduce(conn, to, o.Password)
@@ -279,5 +273,5 @@ func DialCallee(dial func() (net.Conn, error), o Options, to string) (net.Conn, 
 	return (&Network{o: o}).dialCallee(dial, to)
 }
 
-// IdentifyCaller is Admit, and also returns the caller's instance.
+// IdentifyCaller is the callee's part of Introduce, and returns who calls.
 func IdentifyCaller(conn net.Conn, o Options) (Identity, error) { return (&Network{o: o}).admit(conn) }

@@ -15,7 +15,7 @@ func TestHTTPRequestIsNoGreeting(t *testing.T) {
 		_, _ = web.Write([]byte("POST / HTTP/1.1\r\nHost: localhost\r\n\r\n"))
 		_ = writeNote(web, note{Oldest: version, Newest: version, Cluster: "c", From: "b"})
 	}()
-	if _, err := Admit(port, Options{ID: "a", Cluster: "c"}); !errors.Is(err, errStranger) {
+	if _, err := IdentifyCaller(port, Options{ID: "a", Cluster: "c"}); !errors.Is(err, errStranger) {
 		t.Errorf("%v, want %v", err, errStranger)
 	}
 }

@@ -116,16 +116,8 @@ func (l *link) giveUp(call uint64) {
 	}
 }
 
-// Ask is Call for whichever node of the cluster is at the other end of a connection, which may be this one. It
-// closes the connection, and does not try the PreviousPassword.
-func (n *Network) Ask(ctx context.Context, conn net.Conn, request []byte) (answer []byte, err error) {
-	once := &Network{o: n.o}
-	once.o.PreviousPassword, once.o.PasswordOptional = "", false
-	return once.DialAndAsk(ctx, func() (net.Conn, error) { return conn, nil }, request)
-}
-
-// DialAndAsk is Ask on a connection that dial makes. If the node refuses the Password, DialAndAsk dials again and tries the
-// PreviousPassword.
+// DialAndAsk is Call for whichever node of the cluster is at the other end of a connection that dial makes, which may be this
+// node. It closes the connection. If the node refuses the Password, DialAndAsk dials again and tries the PreviousPassword.
 func (n *Network) DialAndAsk(ctx context.Context, dial func() (net.Conn, error), request []byte) (answer []byte, err error) {
 	l := &link{wire: newWire(ctx), waiting: map[uint64]chan frame{}}
 	defer l.fail(net.ErrClosed)

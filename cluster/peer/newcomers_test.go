@@ -16,7 +16,7 @@ func shake(caller, callee peer.Options) (answered peer.Identity, heard string, e
 		near, far := net.Pipe()
 		go func() {
 			defer far.Close()
-			if _, err := peer.Admit(far, callee); err == nil { // otherwise the caller hears why
+			if _, err := peer.IdentifyCaller(far, callee); err == nil { // otherwise the caller hears why
 				_, _ = far.Read(make([]byte, 1))
 			}
 		}()

@@ -7,7 +7,6 @@ import (
 	"golang.org/x/sys/cpu"
 
 	"hyperkv/internal/clock"
-	"hyperkv/internal/effect"
 	"hyperkv/resp"
 )
 
@@ -79,20 +78,6 @@ func (f *Feed) RecordOn(shards []int, effects []Effect) {
 	for _, i := range shards[1:] {
 		f.buffers[i].lastStamp = b.lastStamp
 	}
-}
-
-// Record is RecordOn for a caller that cannot name the shards, and whose function returns the effects one by one.
-//
-// Deprecated: it takes the lock of the stream each time. Use RecordOn.
-func (f *Feed) Record(count int, at func(i int) (database int, args [][]byte)) {
-	if !f.on.Load() || count == 0 {
-		return
-	}
-	effects := effect.Collect[Effect](count, at)
-	b := f.publisherBuffer(0)
-	s := f.beginEntry(b)
-	f.endEntry(b, s, s.appendUnit(effects, f.framing(effects)))
-	f.Flush()
 }
 
 // Tell adds a command that has changed nothing, and that replicas are to do all the same.

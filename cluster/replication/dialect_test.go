@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"bytes"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -79,13 +80,12 @@ func TestOldWords(t *testing.T) {
 	f.database = 0
 	record := func(lines ...string) string {
 		from := f.tail()
-		f.Record(len(lines), func(i int) (int, [][]byte) {
-			var args [][]byte
-			for _, word := range strings.Fields(lines[i]) {
-				args = append(args, []byte(word))
-			}
-			return 0, args
-		})
+		var effects []Effect
+		for _, line := range lines {
+			effects = append(effects, Effect{Args: bytes.Fields([]byte(line))})
+		}
+		f.RecordOn([]int{0}, effects)
+		f.Flush()
 		return string(f.next(&from, 1<<20))
 	}
 	for _, test := range []struct {

@@ -18,7 +18,7 @@ func (h *toyHost) record(n *Node, words ...string) {
 	for i, word := range words {
 		args[i] = []byte(word)
 	}
-	h.Exclusive(func() { n.feed.Record(1, func(int) (int, [][]byte) { return 0, args }) })
+	h.Exclusive(func() { n.feed.RecordOn([]int{0}, []Effect{{Args: args}}); n.feed.Flush() })
 }
 
 // payload takes the snapshot out of what a replica was sent, and returns what is behind.

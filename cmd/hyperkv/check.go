@@ -68,7 +68,7 @@ Copy the directory before you use --repair.`,
 				return errors.New("--no-replay is for a data directory")
 			}
 			if importexport.IsDataset(args[0]) {
-				return importexport.CheckWith(cmd.Context(), out, meter, args[0], read)
+				return importexport.Check(cmd.Context(), out, meter, args[0], read)
 			}
 			return checkConfig(cmd, args[0])
 		},

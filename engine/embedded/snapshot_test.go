@@ -42,7 +42,7 @@ func (b *blocks) load(t testing.TB, l *lab, shards int) {
 	for i, all := range b.all {
 		loader := snapshot.NewLoader(l.Engine, i, shard.RouterOf(shards))
 		for _, block := range all {
-			if err := snapshot.CheckBlock(block.Bytes, block.Keys, i, shard.RouterOf(shards)); err != nil {
+			if _, err := snapshot.InspectBlock(block.Bytes, block.Keys, i, shard.RouterOf(shards)); err != nil {
 				t.Fatalf("check a block of shard %d: %v", i, err)
 			}
 			if err := loader.Load(block.Bytes, block.Keys); err != nil {

@@ -186,7 +186,7 @@ const longFrameBytes = 256 << 10
 func (l *link) takeChanges(partitions merging.PartitionSet) error {
 	d := l.desk
 	var in *merging.Inlet
-	if err := d.do(func(b *merging.Book) { in = b.NewInletAt(l.conn.Site, l.level, partitions) }); err != nil {
+	if err := d.do(func(b *merging.Book) { in = b.NewInlet(l.conn.Site, l.level, partitions) }); err != nil {
 		return err
 	}
 	defer func() { _ = d.do(func(*merging.Book) { in.Close() }) }()
@@ -346,7 +346,7 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 		}
 	}
 	var out *merging.Outlet
-	if d.do(func(b *merging.Book) { out = b.NewOutletAt(l.conn.Site, l.level, partitions, wake) }) != nil {
+	if d.do(func(b *merging.Book) { out = b.NewOutlet(l.conn.Site, l.level, partitions, wake) }) != nil {
 		return
 	}
 	defer func() { _ = d.do(func(*merging.Book) { out.Close() }) }()

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"hyperkv/internal/slot"
-	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
@@ -80,13 +79,8 @@ type checkedKey struct {
 	hash                uint64
 }
 
-// NewInlet is NewInletAt for a site that can read all data types.
-func (b *Book) NewInlet(site int, partitions PartitionSet) *Inlet {
-	return b.NewInletAt(site, topology.Level, partitions)
-}
-
-// NewInletAt makes one for some of the Book's partitions, and a site that has named a feature level. Its first Report begins the link.
-func (b *Book) NewInletAt(site, level int, partitions PartitionSet) *Inlet {
+// NewInlet makes one for some of the Book's partitions, and a site that has named a feature level. Its first Report begins the link.
+func (b *Book) NewInlet(site, level int, partitions PartitionSet) *Inlet {
 	in := &Inlet{book: b, site: uint8(site), partitions: partitions, lagging: partitions, beganMillis: b.engine.NowMillis(), digests: map[int]peerDigest{}}
 	b.inlets, in.level = append(b.inlets, in), level
 	b.noteLevel(site, level, partitions)

@@ -232,9 +232,6 @@ const (
 	errReissuingValues resp.Error = "ERR writes of this data type wait until its keys have been queued for an upgraded site"
 )
 
-// DocumentRefusal is LevelRefusal for a document.
-func (b *Book) DocumentRefusal() error { return b.LevelRefusal(documentLevel) }
-
 // LevelRefusal is step 2: it returns the reply to a client that is about to write a value of a type with the level, nil if the client may.
 func (b *Book) LevelRefusal(level int) error {
 	if level < documentLevel {

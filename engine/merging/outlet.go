@@ -152,14 +152,9 @@ var (
 	ErrStale    = errors.New("it has sent changes that were made without tombstones that are collected here")
 )
 
-// NewOutlet is NewOutletAt for a site that can read all data types.
-func (b *Book) NewOutlet(site int, partitions PartitionSet, wake func()) *Outlet {
-	return b.NewOutletAt(site, topology.Level, partitions, wake)
-}
-
-// NewOutletAt makes one for some of the Book's partitions, and a site that has named a feature level. wake says that Gather may have
+// NewOutlet makes one for some of the Book's partitions, and a site that has named a feature level. wake says that Gather may have
 // something; it is called under the turn, and must not block.
-func (b *Book) NewOutletAt(site, level int, partitions PartitionSet, wake func()) *Outlet {
+func (b *Book) NewOutlet(site, level int, partitions PartitionSet, wake func()) *Outlet {
 	o := &Outlet{book: b, site: uint8(site), partitions: partitions, wake: wake, unlisted: waves{waiting: partitions}}
 	peers := make([]peer, 0, partitions.Len())
 	for number := range partitions.All {

@@ -384,8 +384,8 @@ func (w *world) connect(from, to *site) []*link {
 		for _, b := range to.books {
 			if shared := a.owned.And(b.owned); !shared.IsEmpty() {
 				l := new(link)
-				under(a, func() { l.outlet = a.NewOutletAt(to.number, level, shared, func() {}) })
-				under(b, func() { l.inlet = b.NewInletAt(from.number, level, shared) })
+				under(a, func() { l.outlet = a.NewOutlet(to.number, level, shared, func() {}) })
+				under(b, func() { l.inlet = b.NewInlet(from.number, level, shared) })
 				links = append(links, l)
 			}
 		}

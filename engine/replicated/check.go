@@ -15,12 +15,9 @@ import (
 )
 
 // Check reads the files of a node that does not run, and says what is there. The error is the first damage.
-// It runs none of the commands in the Raft log.
-func Check(out io.Writer, dataDir string) error { return CheckReplaying(out, dataDir, nil) }
-
-// CheckReplaying is Check that also loads the snapshot of each group and runs the commands of its Raft log, in an
+// Check also loads the snapshot of each group and runs the commands of its Raft log, in an
 // engine with these families. It does not for a node with a storage backend, whose groups may not fit into memory.
-func CheckReplaying(out io.Writer, dataDir string, families []engine.Family) error {
+func Check(out io.Writer, dataDir string, families []engine.Family) error {
 	f := &files{dir: filepath.Join(dataDir, datadir.Cluster)}
 	if err := f.readIdentity(); err != nil {
 		return err
@@ -43,7 +40,7 @@ func CheckReplaying(out io.Writer, dataDir string, families []engine.Family) err
 		fmt.Fprintln(out, "the commands in the Raft log are not run: a replica may still reject one")
 	}
 	options := raftlog.Options{Disk: disk.Reading{}, Dir: f.path(logFolder), Identity: f.identity.Number}
-	return raftlog.CheckEach(options, func(g raftlog.Summary, log *raftlog.Log) error {
+	return raftlog.Check(options, func(g raftlog.Summary, log *raftlog.Log) error {
 		number, found := t.GroupOfLog(int(g.Group))
 		id := f.identity.id()
 		fmt.Fprintf(out, "group %s: entries %d to %d, %s of snapshot\n", t.GroupName(number), g.First, g.Last, quantity.Bytes(g.SnapshotBytes))

@@ -31,7 +31,7 @@ func (b compileBounds) within(share tenantshare.Share) compileBounds {
 
 // compile compiles a chunk. What is wrong with the source is a reply that begins with prefix.
 func (b compileBounds) compile(source, chunk string, prefix resp.Error) (*lua.Program, error) {
-	program, err := lua.CompileWithin(source, chunk, func(bytes int) error {
+	program, err := lua.Compile(source, chunk, func(bytes int) error {
 		if b.memoryMax > 0 && int64(bytes) > b.memoryMax {
 			return prefix + resp.Error(fmt.Sprintf("not enough memory: compiling needs more than script_memory_max (%d bytes)", b.memoryMax))
 		}

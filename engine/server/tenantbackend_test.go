@@ -47,7 +47,9 @@ func TestANodeWithABackendFollowsTheLimitsOfItsCluster(t *testing.T) {
 		"CONFIG SET database-limits db=2 maxmemory=1mb maxops=9": "+OK",
 		"CONFIG SET database-limits db=4 maxmemory=1mb":          "storage_backend",
 	} {
-		if got := string(scratch.Run(bytes.SplitN([]byte(line), []byte(" "), 4), false)); !strings.Contains(got, want) {
+		change := engine.SharedChange{Commands: [][][]byte{bytes.SplitN([]byte(line), []byte(" "), 4)}}
+		scratch.RunChange(&change)
+		if got := string(change.Replies[0]); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", line, got)
 		}
 	}

@@ -19,15 +19,10 @@ func (e *BlockError) Error() string { return e.err.Error() }
 // Unwrap returns what is wrong.
 func (e *BlockError) Unwrap() error { return e.err }
 
-// CheckBlock reads a block of so many keys that a shard has taken under a router,
+// InspectBlock reads a block of so many keys that a shard has taken under a router,
 // as a Loader does, and keeps nothing of it. It does not look for keys or members that are there
 // twice: with the right checksum, only a forged block has them.
-func CheckBlock(block []byte, keys, index int, router shard.Router) error {
-	_, err := InspectBlock(block, keys, index, router)
-	return err
-}
-
-// InspectBlock is CheckBlock that also returns the lowest setting of databases that the keys of the block need.
+// It returns the lowest setting of databases that the keys of the block need.
 func InspectBlock(block []byte, keys, index int, router shard.Router) (databases int, err error) {
 	return inspect(rdb.NewBytesReader(block), keys, index, router)
 }

@@ -38,7 +38,7 @@ func block(t *testing.T, index int) (text []byte, keys int) {
 // A block has whole keys, as many as is said, that belong to its shard.
 func TestCheckBlock(t *testing.T) {
 	text, keys := block(t, 1)
-	if err := snapshot.CheckBlock(text, keys, 1, shard.RouterOf(3)); err != nil {
+	if err := checkBlock(text, keys, 1, shard.RouterOf(3)); err != nil {
 		t.Fatal(err)
 	}
 	f := func(what string, err error) {
@@ -48,16 +48,16 @@ func TestCheckBlock(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	f("one key more", snapshot.CheckBlock(text, keys+1, 1, shard.RouterOf(3)))
-	f("one key less", snapshot.CheckBlock(text, keys-1, 1, shard.RouterOf(3)))
-	f("another shard", snapshot.CheckBlock(text, keys, 2, shard.RouterOf(3)))
-	f("other shards", snapshot.CheckBlock(text, keys, 1, shard.RouterOf(4)))
+	f("one key more", checkBlock(text, keys+1, 1, shard.RouterOf(3)))
+	f("one key less", checkBlock(text, keys-1, 1, shard.RouterOf(3)))
+	f("another shard", checkBlock(text, keys, 2, shard.RouterOf(3)))
+	f("other shards", checkBlock(text, keys, 1, shard.RouterOf(4)))
 	for end := range text {
-		f("it ends after "+strconv.Itoa(end), snapshot.CheckBlock(text[:end], keys, 1, shard.RouterOf(3)))
+		f("it ends after "+strconv.Itoa(end), checkBlock(text[:end], keys, 1, shard.RouterOf(3)))
 	}
 	// What a newer version may have written is no damage.
 	var bad *snapshot.BlockError
-	if err := snapshot.CheckBlock([]byte{100, 1, 'k'}, 1, 0, shard.RouterOf(1)); err == nil || errors.As(err, &bad) || !errors.Is(err, rdb.ErrUnsupported) {
+	if err := checkBlock([]byte{100, 1, 'k'}, 1, 0, shard.RouterOf(1)); err == nil || errors.As(err, &bad) || !errors.Is(err, rdb.ErrUnsupported) {
 		t.Errorf("an unknown type: %v", err)
 	}
 }
@@ -71,5 +71,10 @@ func FuzzCheckBlock(f *testing.F) {
 	w.Text([]byte("f"))
 	w.Text([]byte("v"))
 	f.Add(w.Take(nil), 1)
-	f.Fuzz(func(t *testing.T, p []byte, keys int) { _ = snapshot.CheckBlock(p, keys, 0, shard.RouterOf(1)) })
+	f.Fuzz(func(t *testing.T, p []byte, keys int) { _ = checkBlock(p, keys, 0, shard.RouterOf(1)) })
+}
+
+func checkBlock(block []byte, keys, index int, router shard.Router) error {
+	_, err := snapshot.InspectBlock(block, keys, index, router)
+	return err
 }

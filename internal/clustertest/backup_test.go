@@ -18,7 +18,7 @@ func TestBackupHoldsTheUsers(t *testing.T) {
 	settings := map[string]string{"replication_factor": "1", "users": "user former on >secret +@all"}
 	old := clustertest.Start(t, 1, settings)
 	lastReply(t, old.Dial(a), "SELECT 1;SET k v;ACL SETUSER shop on >secret +@all ~* db=1;ACL DELUSER former;ACL SETUSER default -keys")
-	if err := datatools.Backup(t.Context(), io.Discard, nil, old.Dir("a"), old.Dir("backup"), remote.Login{}, nil); err != nil {
+	if err := (&datatools.Source{Dir: old.Dir("a")}).Backup(t.Context(), io.Discard, old.Dir("backup")); err != nil {
 		t.Fatal(err)
 	}
 	for password, ofStrangers := range map[string]string{"": "NOPERM", "its own": "NOAUTH"} {
@@ -47,7 +47,7 @@ func TestRestoredClusterLetsNobodyInBeforeItsUsers(t *testing.T) {
 	t.Parallel()
 	old := clustertest.Start(t, 1, map[string]string{"replication_factor": "1"})
 	lastReply(t, old.Dial(a), "DEBUG POPULATE 20000;SET k v;ACL SETUSER app on >secret +@all ~*;ACL SETUSER default off")
-	if err := datatools.Backup(t.Context(), io.Discard, nil, old.Dir("a"), old.Dir("backup"), remote.Login{User: "app", Password: "secret"}, nil); err != nil {
+	if err := (&datatools.Source{Dir: old.Dir("a"), Who: remote.Login{User: "app", Password: "secret"}}).Backup(t.Context(), io.Discard, old.Dir("backup")); err != nil {
 		t.Fatal(err)
 	}
 	restored := clustertest.New(t, nodes, nil)

@@ -14,7 +14,6 @@ import (
 	"testing"
 
 	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
@@ -386,7 +385,7 @@ func TestIndexesMoveIntoAndOutOfClusters(t *testing.T) {
 	x.Expect("INFO replication;REPLICAOF NO ONE", "…slave_priority:100…; OK") // which is 0 after a divergence
 
 	second := clustertest.New(t, 1, settings)
-	if err := datatools.Backup(t.Context(), io.Discard, nil, first.Dir("a"), first.Dir("backup"), remote.Login{}, nil); err != nil {
+	if err := (&datatools.Source{Dir: first.Dir("a")}).Backup(t.Context(), io.Discard, first.Dir("backup")); err != nil {
 		t.Fatal(err)
 	}
 	if err := datatools.Restore(t.Context(), io.Discard, nil, first.Dir("backup"), second.Dir("a"), false); err != nil {

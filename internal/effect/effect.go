@@ -27,16 +27,6 @@ func As[To, From Record](effects []From) []To {
 	return unsafe.Slice((*To)(unsafe.Pointer(unsafe.SliceData(effects))), len(effects))
 }
 
-// Collect returns copies of the count effects that at returns one by one. at may reuse its memory from call to call.
-func Collect[E Record](count int, at func(i int) (database int, args [][]byte)) []E {
-	effects := make([]E, count)
-	for i := range effects {
-		database, args := at(i)
-		effects[i] = E(Clone(Effect{Database: database, Args: args}))
-	}
-	return effects
-}
-
 // Clone returns a copy of e that borrows nothing.
 func Clone(e Effect) Effect {
 	args := make([][]byte, len(e.Args))

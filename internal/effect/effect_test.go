@@ -2,14 +2,11 @@ package effect
 
 import "testing"
 
-func TestCollectBorrowsNothing(t *testing.T) {
-	args := [][]byte{{0}}
-	got := Collect[Effect](2, func(i int) (int, [][]byte) {
-		args[0][0] = 'a' + byte(i)
-		return i, args
-	})
-	if want := []Effect{{0, [][]byte{{'a'}}}, {1, [][]byte{{'b'}}}}; !equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+func TestCloneBorrowsNothing(t *testing.T) {
+	args := [][]byte{{'a'}}
+	got := Clone(Effect{1, args})
+	if args[0][0] = 'b'; !equal([]Effect{got}, []Effect{{1, [][]byte{{'a'}}}}) {
+		t.Errorf("got %v", got)
 	}
 }
 

@@ -625,7 +625,7 @@ func (c *Call) load(source, name string) error {
 	err := c.Steps(len(source) / 8)
 	var p *Program
 	if err == nil {
-		p, err = CompileWithin(source, name, m.compileCheck())
+		p, err = Compile(source, name, m.compileCheck())
 	}
 	if err == nil {
 		err = m.charge(0) // earlier chunks were counted when they were loaded, where nothing can be refused

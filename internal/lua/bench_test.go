@@ -41,7 +41,7 @@ func BenchmarkCompile(b *testing.B) {
 	b.SetBytes(int64(len(source)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := lua.Compile(string(source), "=s"); err != nil {
+		if _, err := lua.Compile(string(source), "=s", nil); err != nil {
 			b.Fatal(err)
 		}
 	}

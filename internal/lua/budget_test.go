@@ -13,7 +13,7 @@ import (
 
 func compile(t testing.TB, source string) *lua.Program {
 	t.Helper()
-	p, err := lua.Compile(source, "=s")
+	p, err := lua.Compile(source, "=s", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -282,7 +282,7 @@ func TestDepthIsBounded(t *testing.T) {
 		t.Helper()
 		m := lua.New()
 		stdlib.Open(m)
-		p, err := lua.Compile(source, "=s")
+		p, err := lua.Compile(source, "=s", nil)
 		if err == nil {
 			_, err = m.Run(m.Load(p))
 		}

@@ -194,14 +194,6 @@ func (c *Call) CheckTable(i int) (*Table, error) {
 	return nil, c.TypeError(i, "table")
 }
 
-// OptNumber is CheckNumber for an argument that may be left out or nil.
-func (c *Call) OptNumber(i int, d float64) (float64, error) {
-	if c.Arg(i).IsNil() {
-		return d, nil
-	}
-	return c.CheckNumber(i)
-}
-
 // OptInt is CheckInt for an argument that may be left out or nil.
 func (c *Call) OptInt(i, d int) (int, error) {
 	if c.Arg(i).IsNil() {

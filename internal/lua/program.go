@@ -53,14 +53,11 @@ func (p *prototype) bytes() int {
 
 // Compile reads a chunk. Its name is shown in messages: "=name" as name, "@file" as
 // file, anything else as a piece of source. An error is an *Error.
-func Compile(source, chunkName string) (*Program, error) {
-	return CompileWithin(source, chunkName, nil)
-}
-
-// CompileWithin is Compile within bounds. Whenever compiling has taken some more memory, which is every few
+//
+// check may be nil. Whenever compiling has taken some more memory, which is every few
 // microseconds, check is called with the bytes so far. It may block. Its error ends the compilation, and is
 // returned as it is. The program does not refer to the source.
-func CompileWithin(source, chunkName string, check func(bytes int) error) (p *Program, err error) {
+func Compile(source, chunkName string, check func(bytes int) error) (p *Program, err error) {
 	// Lexer, parser and generator throw their errors.
 	defer func() {
 		switch thrown := recover().(type) {

@@ -433,7 +433,7 @@ func runRandom(program string) string {
 		out.WriteString(c.Arg(1).Str() + " ")
 		return nil
 	})
-	p, err := lua.Compile(prelude+"return function(source) local f, e = loadstring(source, '=s') local ok if f then ok, e = pcall(f) end show(ok, e) end", "=p")
+	p, err := lua.Compile(prelude+"return function(source) local f, e = loadstring(source, '=s') local ok if f then ok, e = pcall(f) end show(ok, e) end", "=p", nil)
 	if err != nil {
 		panic(err)
 	}

@@ -46,7 +46,7 @@ func machine() (*lua.Machine, *strings.Builder) {
 
 func run(source string) string {
 	m, out := machine()
-	p, err := lua.Compile(source, "=s")
+	p, err := lua.Compile(source, "=s", nil)
 	if err != nil {
 		return err.Error() + "\n"
 	}
@@ -100,7 +100,7 @@ func TestExpressions(t *testing.T) {
 	}
 	m, out := machine()
 	stdlib.Open(m)
-	p, err := lua.Compile(string(source), "=s")
+	p, err := lua.Compile(string(source), "=s", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -247,7 +247,7 @@ func FuzzRun(f *testing.F) {
 	f.Add("repeat local x = ... until x or (not x and 1) goto = 1 return -x ^ 2 % #'a'")
 	enough := errors.New("enough")
 	f.Fuzz(func(t *testing.T, source string) {
-		p, err := lua.Compile(source, "=s")
+		p, err := lua.Compile(source, "=s", nil)
 		if err != nil {
 			if thrown := (*lua.Error)(nil); !errors.As(err, &thrown) || !strings.HasPrefix(err.Error(), "s:") {
 				t.Fatalf("refused with %v", err)

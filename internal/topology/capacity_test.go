@@ -66,7 +66,7 @@ func (f *filled) govern() {
 	f.t.Helper()
 	for c, steps := f.Topology, 0; steps < 1000; steps++ {
 		f.report()
-		if !c.PlaceUnder(f.Conditions()) {
+		if !c.Place(f.Conditions()) {
 			if must(f.t, c.ContinueReshardUnder(f.Conditions())); c.Move == nil {
 				return
 			}
@@ -267,7 +267,7 @@ func TestRetiringReplicaStaysForOneThatIsDown(t *testing.T) {
 	for _, copies := range []int{1, 2} {
 		f := fill(t, 8, 3, "---", 10)
 		must(t, f.Topology.SetReplicationFactor(copies))
-		for f.Topology.Place(up) {
+		for f.Topology.Place(topology.Conditions{Health: up}) {
 		}
 		f.health["n2/1"] = topology.Down
 		if f.govern(); f.Topology.Load("n2/1") != 0 {

@@ -28,13 +28,13 @@ func TestClusterThatIsShortOfNodes(t *testing.T) {
 	if c.Next().Pin(c.Node("b/1"), nil) == nil {
 		t.Error("a node without replicas is to lead")
 	}
-	if c.Place(up); len(c.Groups[0].Replicas) != 2 || c.Copies() != 2 {
+	if c.Place(Conditions{Health: up}); len(c.Groups[0].Replicas) != 2 || c.Copies() != 2 {
 		t.Errorf("%+v", c)
 	}
 	if err := c.Remove(c.Node("b/1")); err != nil {
 		t.Fatal(err)
 	}
-	c.Place(up)
+	c.Place(Conditions{Health: up})
 	for _, g := range c.Groups {
 		if len(g.Replicas) != 1 || g.Replicas[0] != "a/1" {
 			t.Errorf("%+v", g)

@@ -8,7 +8,7 @@ func TestLevelRisesOnlyWhenAsked(t *testing.T) {
 		nodes = append(nodes, Node{ID: id, Card: Card{Level: SecondLevel}})
 	}
 	c := Found("id", Rules{Shards: 1, Replicas: 3}, nodes)
-	if c.Place(func(string) Health { return Up }); c.Level != FirstLevel {
+	if c.Place(Conditions{Health: func(string) Health { return Up }}); c.Level != FirstLevel {
 		t.Fatalf("placement has raised the level to %d", c.Level)
 	}
 	f := func(err error, older string) {

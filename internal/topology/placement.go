@@ -49,20 +49,10 @@ func (s *Status) Conditions() Conditions {
 	}}
 }
 
-// Place is PlaceUnder for nodes without a limit on memory.
-func (t *Topology) Place(health func(id string) Health) (changed bool) {
-	return t.PlacePaced(health, nil)
-}
-
-// PlacePaced is Place with Conditions.Filling.
-func (t *Topology) PlacePaced(health func(id string) Health, filling func(id string, group int) bool) (changed bool) {
-	return t.PlaceUnder(Conditions{Health: health, Filling: filling})
-}
-
-// PlaceUnder takes the next steps towards replicas that are on wanted nodes, in different zones, and for equally many
+// Place takes the next steps towards replicas that are on wanted nodes, in different zones, and for equally many
 // slots everywhere, in that order, as far as nodes have room: see capacity.go. It also forgets nodes that have left, and
 // lets Site follow the cards. It says whether anything has changed.
-func (t *Topology) PlaceUnder(c Conditions) (changed bool) {
+func (t *Topology) Place(c Conditions) (changed bool) {
 	if t.RecoveryPending() {
 		return false
 	}

@@ -12,7 +12,7 @@ func (t *Topology) projectReplicas(c Conditions) *Topology {
 		for number := range projected.Groups {
 			projected.Groups[number].ForgetRetiring()
 		}
-		if !projected.PlaceUnder(c) {
+		if !projected.Place(c) {
 			break
 		}
 	}

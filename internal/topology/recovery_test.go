@@ -106,7 +106,7 @@ func TestStepsOfARecovery(t *testing.T) {
 	}
 	pending.Add(topology.Node{ID: "d/1"})
 	up := func(string) topology.Health { return topology.Up }
-	if !pending.Holds(0) || pending.Next().Place(up) || !errors.Is(pending.Next().BeginIntake("a/1", nil, up), topology.ErrRecovering) {
+	if !pending.Holds(0) || pending.Next().Place(topology.Conditions{Health: up}) || !errors.Is(pending.Next().BeginIntake("a/1", nil, up), topology.ErrRecovering) {
 		t.Error("a pending recovery does not hold the cluster still")
 	}
 
@@ -121,7 +121,7 @@ func TestStepsOfARecovery(t *testing.T) {
 		t.Error(got)
 	}
 	if finished.Holds(0) || finished.Move != nil || finished.Groups[0].Tidy != finished.Epoch || !pending.RecoveryPending() ||
-		!errors.Is(finished.Next().BeginMove(slot.Range{}, 1), topology.ErrRecovering) || !finished.Next().Place(up) {
+		!errors.Is(finished.Next().BeginMove(slot.Range{}, 1), topology.ErrRecovering) || !finished.Next().Place(topology.Conditions{Health: up}) {
 		t.Errorf("%s", finished.Encode())
 	}
 	if plan, err := finished.PlanRecovery(topology.RecoveryRequest{Lost: []string{"b", "c"}}, surveys); err != nil || !plan.Repeated {

@@ -239,7 +239,7 @@ func TestSmallMoveShiftsNothingElse(t *testing.T) {
 		if c.HandOver(); fmt.Sprint(c.MemoryWeight(0), c.MemoryWeight(to)) != before || c.MemoryWeight(0) != c.SlotCount(0)+moving {
 			t.Errorf("the keys that move do not count for both groups: %s", before)
 		}
-		if c.Move = nil; len(s.Transfers()) > 0 || c.Next().Place(up) {
+		if c.Move = nil; len(s.Transfers()) > 0 || c.Next().Place(topology.Conditions{Health: up}) {
 			t.Fatalf("after a move to shard %d: %v", to, s.Transfers())
 		}
 	}
@@ -263,8 +263,8 @@ func TestNewReplicasAreFilledTwoAtATime(t *testing.T) {
 	for round := 1; round <= 8; round++ {
 		c.Epoch++
 		filling := func(id string, group int) bool { return c.Groups[group].Added[id] == c.Epoch }
-		c.PlacePaced(up, filling)
-		again, sum := c.PlacePaced(up, filling), 0
+		c.Place(topology.Conditions{Health: up, Filling: filling})
+		again, sum := c.Place(topology.Conditions{Health: up, Filling: filling}), 0
 		for _, load := range loads(c) {
 			sum += load
 		}

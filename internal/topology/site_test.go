@@ -14,7 +14,7 @@ func followed(t *testing.T, c *topology.Topology, sites ...int) *topology.Topolo
 	for i, id := range sites {
 		c.Nodes[i].Site = id
 	}
-	for c = c.Next(); c.Place(up); c = c.Next() {
+	for c = c.Next(); c.Place(topology.Conditions{Health: up}); c = c.Next() {
 		if c.Move != nil {
 			c.HandOver()
 			c.Move = nil

@@ -276,7 +276,7 @@ func (s *Status) Settled() bool {
 			return false
 		}
 	}
-	return len(s.Transfers()) == 0 && s.KnowsMemory() && !t.Next().PlaceUnder(s.Conditions())
+	return len(s.Transfers()) == 0 && s.KnowsMemory() && !t.Next().Place(s.Conditions())
 }
 
 // Health says whether a node is Up or Down.

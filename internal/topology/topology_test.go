@@ -28,7 +28,7 @@ func up(string) topology.Health { return topology.Up }
 // settle places replicas as leaders would follow, and says how many of groups with keys have moved.
 func settle(t *testing.T, c *topology.Topology, health func(string) topology.Health) (moved int) {
 	t.Helper()
-	for c.Epoch++; c.Place(health); c.Epoch++ {
+	for c.Epoch++; c.Place(topology.Conditions{Health: health}); c.Epoch++ {
 		if _, err := topology.Decode(c.Encode()); err != nil || moved > 1000 {
 			t.Fatalf("after %d moves: %v", moved, err)
 		}
@@ -161,12 +161,12 @@ func TestMoveIsCalledOffWhenItsReceiverGoesDown(t *testing.T) {
 			settle(t, c, up)
 			begin(c)
 			c.Epoch++
-			c.Place(up)
+			c.Place(topology.Conditions{Health: up})
 			number := slices.IndexFunc(c.Groups, func(g topology.Group) bool { return len(g.Retiring) > 0 })
 			receiver := c.Groups[number].Replicas[2]
 			c.Epoch++
-			c.PlacePaced(func(id string) topology.Health { return map[string]topology.Health{receiver: topology.Down}[id] },
-				func(id string, _ int) bool { return id == receiver && !filled })
+			c.Place(topology.Conditions{Health: func(id string) topology.Health { return map[string]topology.Health{receiver: topology.Down}[id] },
+				Filling: func(id string, _ int) bool { return id == receiver && !filled }})
 			if g := c.Groups[number]; slices.Contains(g.Replicas, receiver) != filled || len(g.Replicas) != 3 {
 				t.Errorf("%s, filled: %v: %+v", reason, filled, g)
 			}

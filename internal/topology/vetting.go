@@ -141,5 +141,5 @@ func (s *Status) namesDown(ids []string) string {
 func (s *Status) ForceIsOver() bool {
 	t := s.Topology
 	return t.ForcedSlots != 0 && t.Resharding == 0 && t.Move == nil && !slices.ContainsFunc(t.Groups, func(g Group) bool { return len(g.Retiring) > 0 }) &&
-		!t.Next().PlaceUnder(s.Conditions())
+		!t.Next().Place(s.Conditions())
 }

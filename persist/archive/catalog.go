@@ -207,7 +207,4 @@ func (a *Archive) CheckCopy(ctx context.Context) error {
 	return err
 }
 
-// Encrypted says whether it is.
-func (a *Archive) Encrypted() bool { return a.key != nil }
-
 func (a *Archive) String() string { return a.store.String() }

@@ -59,34 +59,3 @@ func removeDurably(dir, name string) error {
 	}
 	return err
 }
-
-// DropBackend also removes the files of the backend that had it: see BackendFolder.Drop. If none had, it removes nothing.
-func DropBackend(dir string) error {
-	name, err := BackendOf(dir)
-	if name == "" {
-		return err
-	}
-	f, err := LockBackend(filepath.Join(dir, Backend), Holder{PID: os.Getpid(), Command: "embedded"})
-	if err != nil {
-		return err
-	}
-	defer f.Release()
-	_, err = f.Drop(dir, name)
-	return err
-}
-
-// EmptyFolder removes all that is in a folder, which may be a link or a mount point, or not there.
-//
-// Deprecated: It takes no lock, and removes foreign files too. Use BackendFolder.RemoveFiles.
-func EmptyFolder(folder string) error {
-	entries, err := os.ReadDir(folder)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	for _, e := range entries {
-		if e.Name() != "lost+found" {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(folder, e.Name())))
-		}
-	}
-	return err
-}

@@ -120,7 +120,7 @@ func TestWhatIsNotCopied(t *testing.T) {
 	defer j.Close()
 	long := make([]byte, copyMax)
 	for s := range 2 {
-		j.Record([]int{s}, 1, func(int) (int, [][]byte) { return 0, [][]byte{long} })
+		j.RecordUnit([]int{s}, []Effect{{Args: [][]byte{long}}})
 	}
 	if _, err := j.Commit(true); err != nil {
 		t.Fatal(err)

@@ -21,7 +21,7 @@ func TestGoldenRecords(t *testing.T) {
 		t.Fatal(err)
 	}
 	record := func(shards []int, effects ...Effect) {
-		j.Record(shards, len(effects), func(i int) (int, [][]byte) { return effects[i].Database, effects[i].Args })
+		j.RecordUnit(shards, effects)
 	}
 	record([]int{0}, set, ledger)
 	record([]int{1})

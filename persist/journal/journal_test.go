@@ -60,7 +60,11 @@ func record(j *Journal, number uint64, shards []int) {
 	if len(shards) > 1 && !j.meta.Load().last().Linked {
 		recordShared(j, number, shards, effect)
 	} else {
-		j.Record(shards, len(shards), effect)
+		effects := make([]Effect, len(shards))
+		for i := range effects {
+			effects[i].Database, effects[i].Args = effect(i)
+		}
+		j.RecordUnit(shards, effects)
 	}
 }
 

@@ -43,7 +43,7 @@ func replayLongRecords(t *testing.T, others func(log, round int) []int) *overlap
 	for round := range longRecordRounds {
 		for log := range longRecordLogs {
 			text := bytes.Repeat([]byte{byte(round*longRecordLogs + log)}, longRecordBytes)
-			j.Record(append([]int{log}, others(log, round)...), 1, func(int) (int, [][]byte) { return 0, [][]byte{text} })
+			j.RecordUnit(append([]int{log}, others(log, round)...), []Effect{{Args: [][]byte{text}}})
 		}
 	}
 	must(t, j.Close())

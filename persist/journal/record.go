@@ -26,13 +26,6 @@ func (j *Journal) RecordUnit(shards []int, effects []Effect) {
 	j.record(shards, effects[from:])
 }
 
-// Record is RecordUnit for count effects, which at returns one by one.
-//
-// Deprecated: It copies the effects. Use RecordUnit.
-func (j *Journal) Record(shards []int, count int, at func(i int) (database int, args [][]byte)) {
-	j.RecordUnit(shards, effect.Collect[Effect](count, at))
-}
-
 // record writes effects as one unit.
 func (j *Journal) record(shards []int, effects []Effect) {
 	size := effect.UnitBytes(effects)

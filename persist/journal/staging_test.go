@@ -134,7 +134,7 @@ func TestSystemCallsDoNotGrowWithShards(t *testing.T) {
 				syncs.Store(0)
 				for range count {
 					for range 16 {
-						j.Record([]int{r.IntN(shards)}, 1, func(int) (int, [][]byte) { return 0, [][]byte{make([]byte, 80)} })
+						j.RecordUnit([]int{r.IntN(shards)}, []Effect{{Args: [][]byte{make([]byte, 80)}}})
 					}
 					if _, err := j.Commit(true); err != nil {
 						t.Fatal(err)

@@ -15,18 +15,10 @@ type Summary struct {
 	SnapshotBytes int64
 }
 
-// Check reads all entries and snapshots of a store that is not open, up to the first damage. It changes nothing.
-func Check(o Options) (all []Summary, err error) {
-	err = CheckEach(o, func(s Summary, _ *Log) error {
-		all = append(all, s)
-		return nil
-	})
-	return all, err
-}
-
-// CheckEach is Check that calls visit for each group that is intact. The Log may only be read, and only until visit
+// Check reads all entries and snapshots of a store that is not open, up to the first damage, and changes nothing.
+// Check calls visit for each group that is intact. The Log may only be read, and only until visit
 // returns. An error of visit ends the check.
-func CheckEach(o Options, visit func(Summary, *Log) error) error {
+func Check(o Options, visit func(Summary, *Log) error) error {
 	r, err := OpenReader(o)
 	if err != nil {
 		return err

@@ -390,27 +390,6 @@ func (l *Log) writeUpTo(lsn uint64) error {
 	}
 }
 
-// WriteCopy is Write for somebody who keeps what is written elsewhere, too: it appends the
-// records from first to last to dst, as they stand in the log. It copies nothing, and first
-// is 0, if there is nothing new, or more than most bytes of it.
-//
-// Deprecated: CopyRecent needs no write.
-func (l *Log) WriteCopy(dst []byte, most int) (copied []byte, first, last uint64, err error) {
-	l.writing.Lock()
-	defer l.writing.Unlock()
-	if err := l.writeBatch(); err != nil {
-		return dst, 0, 0, err
-	}
-	before := l.written.Load()
-	if !l.take() {
-		return dst, 0, 0, nil
-	}
-	if len(l.batch.bytes) <= most {
-		dst, first, last = append(dst, l.batch.bytes...), before+1, l.batch.last
-	}
-	return dst, first, last, l.writeBatch()
-}
-
 // take makes what was appended the batch, which is written, and says whether there is any.
 func (l *Log) take() bool {
 	b := &l.batch
@@ -688,13 +667,6 @@ func (l *Log) AppendFileNames(names []string) []string {
 		names = append(names, filepath.Base(s.path))
 	}
 	return names
-}
-
-// FirstLSN is that of the first record that is still there, or of the next one.
-func (l *Log) FirstLSN() uint64 {
-	l.writing.Lock()
-	defer l.writing.Unlock()
-	return l.segments[0].first
 }
 
 // Close makes everything durable, says so in the log, and closes it.

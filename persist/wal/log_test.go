@@ -620,18 +620,13 @@ func TestCopies(t *testing.T) {
 		t.Fatal(err)
 	}
 	put(2)
-	if copied, first, _, err := l.WriteCopy(nil, 100); err != nil || first != 0 || len(copied) != 0 {
-		t.Errorf("%d bytes from record %d on, %v", len(copied), first, err)
-	}
+	l.CopyRecent(nil, 1<<20)
 	put(30)
 	kept := l.Next() // of the mark that comes first
 	put(30)
-	copied, first, last, err := l.WriteCopy([]byte{}, 1<<20)
-	if err != nil || last != l.Appended() || first >= kept {
+	copied, first, last := l.CopyRecent(nil, 1<<20)
+	if err := l.Write(); err != nil || last != l.Appended() || first >= kept {
 		t.Fatalf("records %d to %d, %v", first, last, err)
-	}
-	if more, first, _, err := l.WriteCopy(copied, 1<<20); err != nil || first != 0 || len(more) != len(copied) {
-		t.Errorf("without anything new %d bytes more, from record %d on, %v", len(more)-len(copied), first, err)
 	}
 	l.Abandon()
 

@@ -38,17 +38,9 @@ func EmptyDict() (Encoding, []byte) { return Hashtable, emptyDict[:] }
 
 var emptyDict [2 * TreeStateBytes]byte
 
-// PackHash packs fields and their values, which follow each other in pairs, as the
-// root of a new hash of the encoding of EmptyHash. ok is false when the hash will
-// not be a packed one, or a field stands there twice.
-//
-// Deprecated: Use AppendPackedHash.
-func PackHash(l *Limits, pairs [][]byte) (root []byte, ok bool) {
-	return AppendPackedHash(nil, l, pairs, 0)
-}
-
-// AppendPackedHash is PackHash into the room of an empty buffer, with one deadline for all fields. Unless that is 0, the
-// encoding is ListpackEx.
+// AppendPackedHash packs fields and their values, which follow each other in pairs, as the root of a new hash, into the room of an
+// empty buffer. All fields get the deadline. If that is 0, the encoding is that of EmptyHash, and otherwise ListpackEx. ok is false
+// when the hash will not be a packed one, or a field stands there twice.
 func AppendPackedHash(buffer []byte, l *Limits, pairs [][]byte, deadline int64) (root []byte, ok bool) {
 	count := len(pairs) / 2
 	if count > l.HashListpackEntries || count > packAtOnceMax {
@@ -86,7 +78,7 @@ func AppendPackedHash(buffer []byte, l *Limits, pairs [][]byte, deadline int64) 
 	return root, true
 }
 
-// packAtOnceMax bounds the fields of PackHash, whose filter for repeated fields fills up.
+// packAtOnceMax bounds the fields of AppendPackedHash, whose filter for repeated fields fills up.
 const packAtOnceMax = 512
 
 // HashOf is the hash whose home is h, at the time now in Unix milliseconds.

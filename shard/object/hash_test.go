@@ -262,7 +262,7 @@ func TestHashEncodings(t *testing.T) {
 	}
 	pack := func(want bool, words ...string) {
 		t.Helper()
-		root, ok := PackHash(&l, texts(words...))
+		root, ok := AppendPackedHash(nil, &l, texts(words...), 0)
 		if ok != want {
 			t.Fatalf("%q is packed at once: %v", words, ok)
 		}

@@ -135,7 +135,7 @@ func (r *run) copyDirectory(ctx context.Context) error {
 		}
 		return err
 	}
-	takeCensus, err := r.Source.VerifyForCensus(r.Out)
+	takeCensus, err := r.Source.Verify(r.Out)
 	if err != nil {
 		return err
 	}

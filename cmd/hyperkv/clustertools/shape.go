@@ -56,7 +56,7 @@ func (t *Tool) Set(ctx context.Context, name, value string, force bool) error {
 // replicasToGo counts the replicas that are still to be made or removed.
 func replicasToGo(s *topology.Status) (count int) {
 	planned := s.Topology.Next()
-	for steps := len(planned.Nodes); steps > 0 && planned.PlaceUnder(s.Conditions()); steps-- {
+	for steps := len(planned.Nodes); steps > 0 && planned.Place(s.Conditions()); steps-- {
 	}
 	for number, g := range planned.Groups {
 		count += len(g.Retiring) + len(slices.DeleteFunc(g.Replicas, func(id string) bool {

@@ -2,7 +2,6 @@ package datatools
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -10,20 +9,12 @@ import (
 	"path/filepath"
 	"time"
 
-	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/engine/durable"
-	"hyperkv/internal/progress"
 	"hyperkv/persist/datadir"
 )
 
-// Backup copies the data in a data directory to dest, and says what that is. A server that uses
-// the directory is asked for a snapshot, by the given user. After an error there is
-// no dest. secure is how TLS is spoken with it at an address, nil without.
-func Backup(ctx context.Context, out io.Writer, meter *progress.Meter, dir, dest string, who remote.Login, secure func(address string) (*tls.Config, error)) error {
-	return (&Source{Dir: dir, Who: who, Secure: secure, Meter: meter}).Backup(ctx, out, dest)
-}
-
-// Backup is the function Backup for a Source. With ErrPartial there is a dest.
+// Backup copies the data in a data directory to dest, and says what that is. A server that uses the directory is asked for a
+// snapshot. After any error but ErrPartial there is no dest.
 func (s *Source) Backup(ctx context.Context, out io.Writer, dest string) (err error) {
 	dir, meter := s.Dir, s.Meter
 	if info, err := os.Stat(dir); err != nil {

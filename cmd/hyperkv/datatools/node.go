@@ -53,7 +53,7 @@ func checkNode(out io.Writer, dir string, o CheckOptions) error {
 	if !o.NoReplay {
 		families = embedded.Families()
 	}
-	if err := replicated.CheckReplaying(out, dir, families); err != nil {
+	if err := replicated.Check(out, dir, families); err != nil {
 		return fmt.Errorf("%w\nThe files of a node are not repaired: move them away, and it joins as a new one and gets its data from the others", err)
 	}
 	if err := replicated.CheckBackend(out, dir, repair); err != nil {

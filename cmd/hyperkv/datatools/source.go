@@ -275,14 +275,9 @@ func (s *Source) Files() (names []string, err error) {
 	return names, errors.Join(err, failed)
 }
 
-// Verify reads everything in a directory that was taken; what is wrong with it is shown on out.
-func (s *Source) Verify(out io.Writer) error {
-	_, err := s.VerifyForCensus(out)
-	return err
-}
-
-// VerifyForCensus is Verify, and returns a TakeCensus that does not verify the directory again.
-func (s *Source) VerifyForCensus(out io.Writer) (census func() (Census, error), err error) {
+// Verify reads everything in a directory that was taken; what is wrong with it is shown on out. It returns a TakeCensus that
+// does not verify the directory again.
+func (s *Source) Verify(out io.Writer) (census func() (Census, error), err error) {
 	start, err := verify(out, s.Meter, s.Dir)
 	return func() (Census, error) { return censusOf(s.Meter, s.Dir, start) }, err
 }

@@ -32,12 +32,7 @@ func IsDataset(path string) bool {
 }
 
 // Check reads a file of a Redis as an import does, and says what that would leave out.
-func Check(ctx context.Context, out io.Writer, meter *progress.Meter, path string) error {
-	return CheckWith(ctx, out, meter, path, ReadOptions{})
-}
-
-// CheckWith is Check for an import with options.
-func CheckWith(ctx context.Context, out io.Writer, meter *progress.Meter, path string, o ReadOptions) error {
+func Check(ctx context.Context, out io.Writer, meter *progress.Meter, path string, o ReadOptions) error {
 	meter.Begin("checking", 0)
 	r := reporter{progress: meter, unsupported: new(rdb.Inventory), losses: new(rdb.Inventory), note: func(format string, args ...any) {
 		fmt.Fprintf(out, "%s: note: %s\n", path, fmt.Sprintf(format, args...))

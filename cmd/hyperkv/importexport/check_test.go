@@ -28,10 +28,10 @@ func TestCheckNamesLibrariesThatDoNotLoad(t *testing.T) {
 	}
 	meter := progress.Start(io.Discard)
 	defer meter.Stop()
-	if err := Check(t.Context(), &out, meter, path); err == nil {
+	if err := Check(t.Context(), &out, meter, path, ReadOptions{}); err == nil {
 		t.Error("the check passes")
 	}
-	if err := CheckWith(t.Context(), &out, meter, path, ReadOptions{SkipUnsupported: true}); err != nil {
+	if err := Check(t.Context(), &out, meter, path, ReadOptions{SkipUnsupported: true}); err != nil {
 		t.Fatal(err)
 	}
 	if said := out.String(); strings.Contains(said, `"loads"`) || !strings.Contains(said, `library "foreign"`) || !strings.Contains(said, `library "endless"`) {

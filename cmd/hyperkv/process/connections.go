@@ -12,9 +12,6 @@ import (
 	"hyperkv/resp"
 )
 
-// FilesFor is how many open files a server needs that has so many clients, few shards and no storage backend.
-func FilesFor(connections int64) int64 { return openfiles.Server{}.LimitFor(connections) }
-
 func filesOf(cfg *config.Config) openfiles.Server {
 	return openfiles.Server{Shards: engine.ShardCount(cfg), Loops: engine.LoopCount(cfg), Backend: cfg.StorageBackend, OtherSites: cfg.OtherSites()}
 }

@@ -18,7 +18,6 @@ const (
 	OpenRemedy  = "set auth_password, or listen on 127.0.0.1"
 
 	RedisDataWarning = "here is the data of a Redis, which is not loaded"
-	RedisDataRemedy  = `use "hyperkv import"`
 )
 
 // warnOpen speaks up when everybody on the network can use the server, or is refused for want of a password.

@@ -46,7 +46,7 @@ func program(expressions []string) string {
 func Machine(t testing.TB, m *lua.Machine) Interpreter {
 	return func(expressions ...string) []string {
 		t.Helper()
-		p, err := lua.Compile(program(expressions), "@show.lua")
+		p, err := lua.Compile(program(expressions), "@show.lua", nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,7 +18,7 @@ func run(t *testing.T, source string, steps, bytes int) error {
 	m := lua.New()
 	stdlib.Open(m)
 	serial.Open(m)
-	p, err := lua.Compile(source, "@test")
+	p, err := lua.Compile(source, "@test", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -47,7 +47,7 @@ func BenchmarkJob(b *testing.B) {
 		}
 		m.SetStr(m.Globals(), name, t.Value())
 	}
-	p, err := lua.Compile(string(source), "@job")
+	p, err := lua.Compile(string(source), "@job", nil)
 	if err != nil {
 		b.Fatal(err)
 	}

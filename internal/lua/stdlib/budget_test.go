@@ -17,7 +17,7 @@ func run(t *testing.T, source string, steps, bytes int) error {
 	t.Helper()
 	m := lua.New()
 	stdlib.Open(m)
-	p, err := lua.Compile(source, "@test")
+	p, err := lua.Compile(source, "@test", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

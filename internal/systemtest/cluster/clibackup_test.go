@@ -2,8 +2,11 @@ package cluster
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -104,7 +107,12 @@ func askThenSync(s story, node int) (sync func() string) {
 			return refusal
 		}
 		var keys keyLister
-		if err := migrate.CopyRDB(s.Context(), file, &keys, nil); err != nil {
+		path := filepath.Join(s.TempDir(), "dump.rdb")
+		text, err := io.ReadAll(file)
+		if err = errors.Join(err, os.WriteFile(path, text, 0o600)); err == nil {
+			err = migrate.RDB{Path: path}.Copy(s.Context(), &keys)
+		}
+		if err != nil {
 			s.Fatal(err)
 		}
 		slices.Sort(keys.names)

@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
@@ -20,7 +19,7 @@ import (
 
 func tryBackUp(t testing.TB, dir, dest string) (string, error) {
 	return tool(func(out *strings.Builder, meter *progress.Meter) error {
-		return datatools.Backup(t.Context(), out, meter, dir, dest, remote.Login{}, nil)
+		return (&datatools.Source{Dir: dir, Meter: meter}).Backup(t.Context(), out, dest)
 	})
 }
 

@@ -14,7 +14,6 @@ import (
 	"hyperkv/cmd/hyperkv/archiving"
 	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/cmd/hyperkv/importexport"
-	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/testkit"
 	"hyperkv/internal/topology"
 	"hyperkv/migrate"
@@ -112,7 +111,7 @@ var journeys = map[string]journey{
 	},
 	"check": func(t *testing.T, fill func(*node) *node) func() {
 		path := fill(start(t)).export("rdb")
-		return func() { succeed(t, importexport.Check(t.Context(), io.Discard, nil, path)) }
+		return func() { succeed(t, importexport.Check(t.Context(), io.Discard, nil, path, importexport.ReadOptions{})) }
 	},
 	"import from a server": func(t *testing.T, fill func(*node) *node) func() {
 		from, to := fill(start(t, "repl_diskless_sync_delay=0")), start(t)
@@ -122,7 +121,7 @@ var journeys = map[string]journey{
 		dir, backup, to := t.TempDir(), filepath.Join(t.TempDir(), "backup"), start(t)
 		fill(start(t, "data_dir="+dir)).stop()
 		return func() {
-			succeed(t, datatools.Backup(t.Context(), io.Discard, nil, dir, backup, remote.Login{}, nil))
+			succeed(t, (&datatools.Source{Dir: dir}).Backup(t.Context(), io.Discard, backup))
 			to.imports(importexport.ImportOptions{Paths: []string{backup}})
 		}
 	},
