@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/engine/internal/indexes"
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -35,16 +36,10 @@ func (e *Engine) NewApplier() *Applier {
 // ErrNotApplied says that the primary has sent a command that only clients can run.
 var ErrNotApplied = errors.New("a replica cannot run this command")
 
-// A Change is an effect of the primary: the command Args, the name first, in the numbered Database.
-type Change struct {
-	Database int
-	Args     [][]byte
-}
-
 // Apply does several things as one, or one thing, and holds only the shards that they name. settled is
 // called when all of it is done and before anything else can happen on the shards where it was. What could not be
 // done is left out, and the first such thing is the error; settled is called all the same.
-func (a *Applier) Apply(changes []Change, settled func()) (err error) {
+func (a *Applier) Apply(changes []effect.Effect, settled func()) (err error) {
 	defer a.e.Fetch(changes).End()
 	a.e.Monitors.showUnit(changes)
 	x := &a.scratch
@@ -124,7 +119,7 @@ func (a *Applier) relay() {
 	clear(a.relayed)
 }
 
-func (a *Applier) resolve(change Change) (*Command, error) {
+func (a *Applier) resolve(change effect.Effect) (*Command, error) {
 	if len(change.Args) == 0 {
 		return nil, ErrNotApplied
 	}
@@ -192,7 +187,7 @@ func (*UnreadableError) Unreadable() {}
 
 // Repeat does what the leader of a group has done, with a call that has the group's shards, and stops at the first
 // thing that fails. There are no keyspace events of it.
-func (a *Applier) Repeat(call *shard.Call, changes []Change) error {
+func (a *Applier) Repeat(call *shard.Call, changes []effect.Effect) error {
 	for _, change := range changes[min(plannedMax, len(changes)):] { // so that nothing runs of a batch with an unknown command
 		if _, err := a.resolveRepeated(change); err != nil {
 			return err
@@ -210,7 +205,7 @@ func (a *Applier) Repeat(call *shard.Call, changes []Change) error {
 // another site's partition is one batch, which may have millions.
 const plannedMax = 1 << 14
 
-func (a *Applier) resolveRepeated(change Change) (*Command, error) {
+func (a *Applier) resolveRepeated(change effect.Effect) (*Command, error) {
 	c, err := a.resolve(change)
 	if err != nil || c.Run == nil {
 		return nil, fmt.Errorf("%.64q: %w", change.Args[:min(1, len(change.Args))], cmp.Or(err, ErrNotApplied))
@@ -218,7 +213,7 @@ func (a *Applier) resolveRepeated(change Change) (*Command, error) {
 	return c, nil
 }
 
-func (a *Applier) repeatSome(call *shard.Call, changes []Change) error {
+func (a *Applier) repeatSome(call *shard.Call, changes []effect.Effect) error {
 	a.commands = a.commands[:0]
 	defer func() { clear(a.commands) }()
 	for _, change := range changes {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -86,7 +87,7 @@ type applyLane struct {
 }
 
 // ApplyBatch has the result of Apply for each unit in order. Unit i ends before changes[ends[i]].
-func (a *Applier) ApplyBatch(changes []Change, ends []int, progress ApplyProgress) {
+func (a *Applier) ApplyBatch(changes []effect.Effect, ends []int, progress ApplyProgress) {
 	_ = a.e.AwaitWrite(context.Background(), PendingWrite{By: writerReplica, Shards: a.e.Shards.Shards})
 	b := unitBatch{changes, ends, progress}
 	for done := 0; done < len(ends); {
@@ -106,12 +107,12 @@ func (a *Applier) ApplyBatch(changes []Change, ends []int, progress ApplyProgres
 
 // A unitBatch is the arguments of ApplyBatch.
 type unitBatch struct {
-	changes  []Change
+	changes  []effect.Effect
 	ends     []int
 	progress ApplyProgress
 }
 
-func (b unitBatch) unit(i int) []Change {
+func (b unitBatch) unit(i int) []effect.Effect {
 	if i == 0 {
 		return b.changes[:b.ends[0]]
 	}
@@ -146,7 +147,7 @@ func (a *Applier) plan(b unitBatch, first int) (end int) {
 }
 
 // planChange adds the steps of a change, and reports whether it can be part of a run.
-func (a *Applier) planChange(change Change, unit int32) bool {
+func (a *Applier) planChange(change effect.Effect, unit int32) bool {
 	p, set, args := &a.parallel, a.e.Shards, change.Args
 	c, err := a.resolve(change)
 	if err != nil {

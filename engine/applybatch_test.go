@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -19,7 +20,7 @@ import (
 // A testBatch is units for ApplyBatch, and the ApplyProgress that checks the order of its calls.
 type testBatch struct {
 	t       testing.TB
-	changes []Change
+	changes []effect.Effect
 	ends    []int
 
 	settled, reported int // units
@@ -31,7 +32,7 @@ type testBatch struct {
 // add adds a unit of commands in database 0.
 func (b *testBatch) add(lines ...string) {
 	for _, line := range lines {
-		b.changes = append(b.changes, Change{Args: bytes.Fields([]byte(line))})
+		b.changes = append(b.changes, effect.Effect{Args: bytes.Fields([]byte(line))})
 	}
 	b.ends = append(b.ends, len(b.changes))
 }
@@ -97,7 +98,7 @@ func TestBatchRunsOnSeveralCores(t *testing.T) {
 			return c.Reply.OK()
 		}}}}
 		records := 0
-		e := newEngine(t, Options{Families: []Family{meet}, Effects: func([]*shard.Shard, []shard.Effect) { records++ }}, onShards(shards))
+		e := newEngine(t, Options{Families: []Family{meet}, Effects: func([]*shard.Shard, []effect.Effect) { records++ }}, onShards(shards))
 		b := &testBatch{t: t}
 		b.add("MEET " + keyOn(e, 0, 0))
 		for i := range 1000 {
@@ -200,9 +201,9 @@ func TestBatchEqualsUnitByUnit(t *testing.T) {
 		}
 		replayed := newEngine(t, Options{}, onShards(3))
 		replay := replayed.NewApplier()
-		batched := newEngine(t, Options{Effects: func(_ []*shard.Shard, effects []shard.Effect) {
-			for _, effect := range effects {
-				if err := replay.Apply([]Change{Change(effect)}, func() {}); err != nil {
+		batched := newEngine(t, Options{Effects: func(_ []*shard.Shard, effects []effect.Effect) {
+			for _, e := range effects {
+				if err := replay.Apply([]effect.Effect{e}, func() {}); err != nil {
 					t.Error(err)
 				}
 			}

@@ -2,6 +2,8 @@ package engine
 
 import (
 	"context"
+
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -288,7 +290,7 @@ func (k *keyFinder) findRead(c *Command, args [][]byte) []int {
 
 // Fetch is shard.Set.Fetch for changes that are about to be applied, after AwaitWrite. The lease is nil if none is
 // needed. The caller holds no turn.
-func (e *Engine) Fetch(changes []Change) *shard.Lease {
+func (e *Engine) Fetch(changes []effect.Effect) *shard.Lease {
 	if !e.hasBackend() {
 		return nil
 	}

@@ -6,11 +6,12 @@ import (
 	"strconv"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/shard"
 )
 
 // longBatch sets each of 100 keys again and again, and returns the keys with their last values.
-func longBatch() (changes []Change, keys, values []string) {
+func longBatch() (changes []effect.Effect, keys, values []string) {
 	for i := range 3*plannedMax + 50 {
 		key, value := "k"+strconv.Itoa(i%100), strconv.Itoa(i)
 		if i%plannedMax < 2 || i%plannedMax == plannedMax-1 { // at the ends of each plan
@@ -21,14 +22,14 @@ func longBatch() (changes []Change, keys, values []string) {
 		} else {
 			keys, values = append(keys, key), append(values, value)
 		}
-		changes = append(changes, Change{Args: [][]byte{[]byte("SET"), []byte(key), []byte(value)}})
+		changes = append(changes, effect.Effect{Args: [][]byte{[]byte("SET"), []byte(key), []byte(value)}})
 	}
 	return changes, keys, values
 }
 
 func TestLongBatchIsAppliedWholeAndLeavesLittleMemory(t *testing.T) {
 	changes, keys, values := longBatch()
-	repeating := func(repeat func(*Applier, *shard.Call, []Change) error) func(*Applier) error {
+	repeating := func(repeat func(*Applier, *shard.Call, []effect.Effect) error) func(*Applier) error {
 		return func(a *Applier) (err error) {
 			a.e.Shards.NewExclusive().Run(false, func(c *shard.Call) { err = repeat(a, c, changes) })
 			return err
@@ -57,7 +58,7 @@ func TestLongBatchIsAppliedWholeAndLeavesLittleMemory(t *testing.T) {
 
 func TestLongBatchWithAnUnknownCommandChangesNothing(t *testing.T) {
 	changes, keys, _ := longBatch()
-	changes = append(changes, Change{})
+	changes = append(changes, effect.Effect{})
 	e := newEngine(t, Options{}, onShards(1))
 	var err error
 	e.Shards.NewExclusive().Run(false, func(c *shard.Call) { err = e.NewApplier().Repeat(c, changes) })

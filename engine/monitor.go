@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -84,7 +85,7 @@ func (m *monitors) Watching() bool { return m.clients.Load() > 0 }
 
 // ShowReplicated shows writes that another server has made. Clients expect from to have the form of an address. The writes
 // are in no tally, because they count where they were made.
-func (m *monitors) ShowReplicated(from string, changes ...Change) {
+func (m *monitors) ShowReplicated(from string, changes ...effect.Effect) {
 	for _, change := range changes {
 		if change.Database < shard.LedgerFirst {
 			m.send(from, change.Database, change.Args)
@@ -93,7 +94,7 @@ func (m *monitors) ShowReplicated(from string, changes ...Change) {
 }
 
 // showUnit shows a unit of the primary's stream, as a transaction if it has several commands.
-func (m *monitors) showUnit(unit []Change) {
+func (m *monitors) showUnit(unit []effect.Effect) {
 	from := m.primary.Load()
 	if !m.Watching() || from == nil {
 		return

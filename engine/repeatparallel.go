@@ -3,6 +3,7 @@ package engine
 import (
 	"runtime"
 
+	"hyperkv/internal/effect"
 	"hyperkv/shard"
 )
 
@@ -20,7 +21,7 @@ const repeatStepsMin = 2 * workerStepsMin
 
 // RepeatInParallel has the result of Repeat, and uses several cores where that is worth it. After an error, changes behind
 // the one that has failed may have been applied too.
-func (a *Applier) RepeatInParallel(call *shard.Call, changes []Change) error {
+func (a *Applier) RepeatInParallel(call *shard.Call, changes []effect.Effect) error {
 	if len(changes) < repeatStepsMin || !call.AllowsParallelRepeats() {
 		return a.Repeat(call, changes)
 	}
@@ -48,7 +49,7 @@ func (a *Applier) RepeatInParallel(call *shard.Call, changes []Change) error {
 
 // planRepeats makes steps of the changes from first on, and returns the position of the next barrier. The change
 // behind plannedMax others counts as one.
-func (a *Applier) planRepeats(changes []Change, first int) (barrier int) {
+func (a *Applier) planRepeats(changes []effect.Effect, first int) (barrier int) {
 	p := &a.parallel
 	for barrier = first; barrier < min(len(changes), first+plannedMax); barrier++ {
 		before := len(p.steps)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -70,7 +71,7 @@ func TestApplier(t *testing.T) {
 	now := clock.NewManual(1000)
 	var mu sync.Mutex
 	var units []string
-	e := newEngine(t, Options{Clock: now, Effects: func(shards []*shard.Shard, effects []shard.Effect) {
+	e := newEngine(t, Options{Clock: now, Effects: func(shards []*shard.Shard, effects []effect.Effect) {
 		mu.Lock()
 		defer mu.Unlock()
 		unit := fmt.Sprint(len(shards))
@@ -83,13 +84,13 @@ func TestApplier(t *testing.T) {
 	a := e.NewApplier()
 	apply := func(want string, lines ...string) {
 		t.Helper()
-		var changes []Change
+		var changes []effect.Effect
 		for _, line := range lines {
 			var args [][]byte
 			for _, word := range strings.Fields(line) {
 				args = append(args, []byte(word))
 			}
-			changes = append(changes, Change{Args: args})
+			changes = append(changes, effect.Effect{Args: args})
 		}
 		settled := 0
 		err := a.Apply(changes, func() {
@@ -124,14 +125,14 @@ func TestApplier(t *testing.T) {
 	if !slices.Equal(units, want) {
 		t.Errorf("recorded\n%q, want\n%q", units, want)
 	}
-	for _, change := range []Change{{}, {Args: [][]byte{[]byte("UNWATCH")}}} {
-		if err := a.Apply([]Change{change}, func() {}); !errors.Is(err, ErrNotApplied) {
+	for _, change := range []effect.Effect{{}, {Args: [][]byte{[]byte("UNWATCH")}}} {
+		if err := a.Apply([]effect.Effect{change}, func() {}); !errors.Is(err, ErrNotApplied) {
 			t.Errorf("%q: %v", change.Args, err)
 		}
 	}
 	set := [][]byte{[]byte("SET"), []byte("a"), []byte("b")}
-	for _, change := range []Change{{Database: 16, Args: set}, {Database: -1, Args: set}, {Args: set[:2]}, {Args: [][]byte{[]byte("NONESUCH")}}} {
-		if err := a.Apply([]Change{change}, func() {}); err == nil {
+	for _, change := range []effect.Effect{{Database: 16, Args: set}, {Database: -1, Args: set}, {Args: set[:2]}, {Args: [][]byte{[]byte("NONESUCH")}}} {
+		if err := a.Apply([]effect.Effect{change}, func() {}); err == nil {
 			t.Errorf("%d %q was applied", change.Database, change.Args)
 		}
 	}

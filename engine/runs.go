@@ -1,6 +1,9 @@
 package engine
 
-import "hyperkv/shard"
+import (
+	"hyperkv/internal/effect"
+	"hyperkv/shard"
+)
 
 // A Run is consecutive units whose values are fetched from a storage backend together.
 type Run struct {
@@ -12,7 +15,7 @@ type Run struct {
 // SplitIntoRuns divides units into runs, so that the Fetch for one run keeps at most about bytesMax in memory beside the
 // run's largest value. A unit is never divided, whatever it needs. Unit i ends before changes[ends[i]].
 // The caller holds no turn.
-func (e *Engine) SplitIntoRuns(changes []Change, ends []int, bytesMax int64) []Run {
+func (e *Engine) SplitIntoRuns(changes []effect.Effect, ends []int, bytesMax int64) []Run {
 	costs, begin := e.costsOf(changes), 0
 	var runs []Run
 	var run runSize
@@ -42,7 +45,7 @@ type valueCost struct {
 	grownBytes int64
 }
 
-func (e *Engine) costsOf(changes []Change) []changeCost {
+func (e *Engine) costsOf(changes []effect.Effect) []changeCost {
 	costs := make([]changeCost, len(changes))
 	var needs shard.Needs
 	var keys keyFinder

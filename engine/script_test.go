@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -203,7 +204,7 @@ func TestBusyScript(t *testing.T) {
 func TestUndoneScripts(t *testing.T) {
 	for _, inMulti := range []bool{false, true} {
 		var effects []string
-		e := newEngine(t, Options{Families: []Family{toyScripts()}, Effects: func(_ []*shard.Shard, all []shard.Effect) {
+		e := newEngine(t, Options{Families: []Family{toyScripts()}, Effects: func(_ []*shard.Shard, all []effect.Effect) {
 			for _, x := range all {
 				effects = append(effects, string(bytes.Join(x.Args, []byte(" "))))
 			}

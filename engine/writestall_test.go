@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"hyperkv/engine/internal/indexes"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
@@ -63,7 +64,7 @@ var stallBeginnings = map[stallSet]func(*Engine) (end func()){
 		b := stuckBackend{over: make(chan struct{})}
 		e.Shards.NewExclusive().Run(false, func(c *shard.Call) { c.SetBackend(b) })
 		e.Shards.BoundCheckpoints(1)
-		_ = e.NewApplier().Apply([]Change{{Args: [][]byte{[]byte("SET"), []byte("changed"), make([]byte, 1000)}}}, func() {})
+		_ = e.NewApplier().Apply([]effect.Effect{{Args: [][]byte{[]byte("SET"), []byte("changed"), make([]byte, 1000)}}}, func() {})
 		return func() { close(b.over) }
 	},
 	stallReplicaDisk: func(e *Engine) func() {

@@ -5,22 +5,15 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/invariant"
 	"hyperkv/internal/longcopy"
 )
 
-// An Effect is what a command did, as the command that does it again: Args, run in the numbered Database. It has
-// absolute times instead of relative ones, and the outcome instead of the condition. Applied in order to the state
-// before, effects give the state after.
-type Effect struct {
-	Database int
-	Args     [][]byte
-}
-
 // EffectSink receives what happened in one atomic unit (a command, a transaction,
 // an expiry) on the given shards, whose turns are held. The record is borrowed
 // until the sink returns, and the sink must not block.
-type EffectSink func(shards []*Shard, effects []Effect)
+type EffectSink func(shards []*Shard, effects []effect.Effect)
 
 // effectBuffer collects the effects of one unit. Its arrays are reused.
 type effectBuffer struct {
@@ -28,7 +21,7 @@ type effectBuffer struct {
 	named bool
 	// list is what the unit has done so far; the effects from command on are
 	// those of the current command.
-	list    []Effect
+	list    []effect.Effect
 	command int
 	// permanent are the positions in list of the effects that stay if the commands around them are undone: those of
 	// expiry. They ascend, and lie before command, where effects do not move.
@@ -60,7 +53,7 @@ func (c *Call) EffectOf(lists ...[][]byte) {
 	for _, args := range lists {
 		b.args = append(b.args, args...)
 	}
-	b.list = append(b.list, Effect{Database: c.DB.Number, Args: slices.Clip(b.args[from:])})
+	b.list = append(b.list, effect.Effect{Database: c.DB.Number, Args: slices.Clip(b.args[from:])})
 }
 
 // SetEffects says who receives what changes from now on, nil for nobody. The call has all
@@ -86,7 +79,7 @@ func (c *Call) EffectIn(database int, args ...[]byte) {
 	}
 	from := len(b.args)
 	b.args = append(b.args, args...)
-	b.list = append(b.list, Effect{Database: database, Args: b.args[from:len(b.args):len(b.args)]})
+	b.list = append(b.list, effect.Effect{Database: database, Args: b.args[from:len(b.args):len(b.args)]})
 }
 
 // BeginUnit makes one unit of all commands until EndUnit: one record of effects, and one
@@ -121,7 +114,7 @@ func (c *Call) settleEffects() {
 	}
 	asSent := !b.named
 	if asSent {
-		b.list = append(b.list, Effect{Database: c.DB.Number, Args: c.Args})
+		b.list = append(b.list, effect.Effect{Database: c.DB.Number, Args: c.Args})
 	}
 	b.named = false
 	if b.units == 0 {
@@ -262,9 +255,9 @@ func (s *Shard) emit(c *Call, database int, args [][]byte) {
 		s.Note(database, args...)
 		return
 	}
-	e := Effect{Database: database, Args: args}
+	e := effect.Effect{Database: database, Args: args}
 	if c == nil || c.effects.units == 0 {
-		s.set.effects(s.set.Shards[s.Index:s.Index+1], []Effect{e})
+		s.set.effects(s.set.Shards[s.Index:s.Index+1], []effect.Effect{e})
 		return
 	}
 	for i := 1; i < len(args); i++ {

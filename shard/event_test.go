@@ -2,6 +2,8 @@ package shard
 
 import (
 	"testing"
+
+	"hyperkv/internal/effect"
 )
 
 // However many events a unit has, it keeps only those that have to wait for what it records.
@@ -18,7 +20,7 @@ func TestManyEvents(t *testing.T) {
 			}
 		}}
 		if recorded {
-			hooks.Effects = func(_ []*Shard, effects []Effect) { recordedSets = len(effects) }
+			hooks.Effects = func(_ []*Shard, effects []effect.Effect) { recordedSets = len(effects) }
 		}
 		s := newTester(t, 1, false, hooks)
 		s.EventClasses.Store(^0 &^ EventNew.Bit())

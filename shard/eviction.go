@@ -6,6 +6,7 @@ import (
 
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/shard/evict"
 )
 
@@ -21,7 +22,7 @@ type eviction struct {
 	view    limitView
 	// evictedHere and evictedAll are how many keys were evicted when the keeper last looked.
 	evictedHere, evictedAll uint64
-	effect                  [1]Effect
+	effect                  [1]effect.Effect
 	effectArgs              [2][]byte
 
 	// threshold is that of the chooser, or askFirst.
@@ -160,7 +161,7 @@ func (s *Shard) evict(v evict.Victim, l *Limit) {
 		if l.Lazy {
 			x.effectArgs[0] = effectUnlink
 		}
-		if x.effect[0] = (Effect{Database: v.Database, Args: x.effectArgs[:]}); s.ledger.scribe != nil {
+		if x.effect[0] = (effect.Effect{Database: v.Database, Args: x.effectArgs[:]}); s.ledger.scribe != nil {
 			s.Note(v.Database, x.effectArgs[:]...)
 		} else {
 			s.set.effects(s.set.Shards[s.Index:s.Index+1], x.effect[:])

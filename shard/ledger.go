@@ -4,6 +4,7 @@ import (
 	"iter"
 
 	"hyperkv/internal/accounts"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/quantity"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"
@@ -73,7 +74,7 @@ type ledger struct {
 	existing  databaseSet    // the indexes of those that are not nil
 	scribe    Scribe
 	// noted are effects that leave with the next record of the shard; kept backs them.
-	noted   []Effect
+	noted   []effect.Effect
 	kept    keptArgs
 	touched bool
 	size    size
@@ -106,7 +107,7 @@ func (s *Shard) MayUndo() bool { return s.undoes() }
 // Note records an effect of the Scribe. Owned by the turn.
 func (s *Shard) Note(database int, args ...[]byte) {
 	if l := &s.ledger; s.set.effects != nil {
-		l.noted = append(l.noted, Effect{Database: database, Args: l.kept.copy(args)})
+		l.noted = append(l.noted, effect.Effect{Database: database, Args: l.kept.copy(args)})
 	}
 }
 

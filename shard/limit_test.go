@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/shard/evict"
 )
 
@@ -141,7 +142,7 @@ func TestLimitChangesWhileAWriteEvicts(t *testing.T) {
 	s.SetLimit(l)
 	l.Bytes, l.Rules = limit*3/4, l.Rules.With(evict.Settings{Policy: evict.Policy{Order: evict.Random}}, s.Now())
 	s.run(0, func(c *Call) error {
-		c.SetEffects(func([]*Shard, []Effect) { s.SetLimit(l) })
+		c.SetEffects(func([]*Shard, []effect.Effect) { s.SetLimit(l) })
 		c.MakeRoom()
 		return c.Reply.OK()
 	})

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/shard/object"
 )
 
@@ -23,7 +24,7 @@ func newMemberSet(t *testing.T) *memberSet {
 	set := newSet(Options{
 		Shards: 1, Databases: 2, Commands: 1, Inline: true, Clock: m.now,
 		Hooks: Hooks{
-			Effects: func(_ []*Shard, effects []Effect) {
+			Effects: func(_ []*Shard, effects []effect.Effect) {
 				for _, e := range effects {
 					m.effects = append(m.effects, fmt.Sprintf("%d: %s", e.Database, strings.Join(words(e.Args), " ")))
 				}

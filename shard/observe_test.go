@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/object"
@@ -307,8 +308,8 @@ func TestForeignKeysAreNotTouched(t *testing.T) {
 
 // Units that are begun inside another are part of it, for the record as well.
 func TestUnitsNest(t *testing.T) {
-	var records [][]Effect
-	s := newTester(t, 1, false, Hooks{Effects: func(_ []*Shard, effects []Effect) {
+	var records [][]effect.Effect
+	s := newTester(t, 1, false, Hooks{Effects: func(_ []*Shard, effects []effect.Effect) {
 		records = append(records, slices.Clone(effects))
 	}})
 	if !s.EnterAll(s.Shards) {

@@ -1,10 +1,14 @@
 package shard
 
-import "testing"
+import (
+	"testing"
+
+	"hyperkv/internal/effect"
+)
 
 func TestScratchOfOneHugeUnitIsNotKept(t *testing.T) {
 	for count, keeps := range map[int]bool{1000: true, 100_000: false} {
-		effects, needs := effectBuffer{list: make([]Effect, count), args: make([][]byte, count)}, Needs{make([]Need, count)}
+		effects, needs := effectBuffer{list: make([]effect.Effect, count), args: make([][]byte, count)}, Needs{make([]Need, count)}
 		effects.reset()
 		needs.Reset()
 		for name, room := range map[string]int{"effects": cap(effects.list), "arguments": cap(effects.args), "needs": cap(needs[0])} {

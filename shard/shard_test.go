@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
@@ -378,7 +379,7 @@ func TestFlushAndSwap(t *testing.T) {
 // of a command that failed.
 func TestEffects(t *testing.T) {
 	var log []string
-	s := newTester(t, 2, false, Hooks{Effects: func(_ []*Shard, effects []Effect) {
+	s := newTester(t, 2, false, Hooks{Effects: func(_ []*Shard, effects []effect.Effect) {
 		var unit []string
 		for _, e := range effects {
 			var words []string

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 	"hyperkv/shard/object"
 )
@@ -102,7 +103,7 @@ func TestUndoneInsideUnit(t *testing.T) {
 func TestUndoneEffectsAndEvents(t *testing.T) {
 	var told []string
 	s := newTester(t, 1, false, Hooks{
-		Effects: func(_ []*Shard, effects []Effect) {
+		Effects: func(_ []*Shard, effects []effect.Effect) {
 			for _, e := range effects {
 				told = append(told, "> "+strings.Join(words(e.Args), " "))
 			}

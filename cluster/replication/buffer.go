@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sys/cpu"
 
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 )
 
@@ -64,7 +65,7 @@ func (f *Feed) publisherBuffer(client int64) *buffer {
 
 // RecordOn adds what happened at once on some shards, if anybody listens. The caller holds the turns of these shards,
 // whose numbers are below Options.Shards. The effects are borrowed.
-func (f *Feed) RecordOn(shards []int, effects []Effect) {
+func (f *Feed) RecordOn(shards []int, effects []effect.Effect) {
 	if !f.on.Load() || len(effects) == 0 {
 		return
 	}
@@ -115,7 +116,7 @@ func (f *Feed) endEntry(b *buffer, s *segment, e entry) {
 }
 
 // appendUnit encodes effects as commands, and completes the entry that Feed.framing has begun.
-func (s *segment) appendUnit(effects []Effect, e entry) entry {
+func (s *segment) appendUnit(effects []effect.Effect, e entry) entry {
 	b := s.bytes
 	for i := range effects {
 		database, args := effects[i].Database, effects[i].Args

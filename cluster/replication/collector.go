@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"hyperkv/internal/effect"
 )
 
 // A CollectorHost is a Host whose dataset is a whole cluster. Its node is a collector: the stream comes through RecordWithCursor and
@@ -105,8 +107,8 @@ func (n *Node) needsCursor(r *Replica) bool {
 }
 
 // RecordWithCursor adds a unit of a cluster. The effects are borrowed, and may be appended to.
-func (n *Node) RecordWithCursor(effects []Effect, cursor string) {
-	ping := Effect{Args: note{Cursor: cursor}.ping()}
+func (n *Node) RecordWithCursor(effects []effect.Effect, cursor string) {
+	ping := effect.Effect{Args: note{Cursor: cursor}.ping()}
 	if len(effects) > 0 {
 		ping.Database = effects[len(effects)-1].Database // which saves a SELECT
 	}

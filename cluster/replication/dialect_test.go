@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
@@ -80,9 +81,9 @@ func TestOldWords(t *testing.T) {
 	f.database = 0
 	record := func(lines ...string) string {
 		from := f.tail()
-		var effects []Effect
+		var effects []effect.Effect
 		for _, line := range lines {
-			effects = append(effects, Effect{Args: bytes.Fields([]byte(line))})
+			effects = append(effects, effect.Effect{Args: bytes.Fields([]byte(line))})
 		}
 		f.RecordOn([]int{0}, effects)
 		f.Flush()

@@ -96,12 +96,6 @@ func newFeed(history string, backlogBytes int64, shards int) *Feed {
 	return f
 }
 
-// An Effect is a write to the dataset: the command Args in the numbered Database.
-type Effect struct {
-	Database int
-	Args     [][]byte
-}
-
 // What is between these happens at once.
 const (
 	beginUnit = "*1\r\n$5\r\nMULTI\r\n"

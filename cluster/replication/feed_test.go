@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 )
 
@@ -90,7 +91,7 @@ func TestRecord(t *testing.T) {
 	c := f.tail()
 	f.mu.Unlock()
 	record := func(units ...string) {
-		var effects []Effect
+		var effects []effect.Effect
 		for _, unit := range units {
 			words := strings.Fields(unit)
 			args := make([][]byte, len(words)-1)
@@ -99,7 +100,7 @@ func TestRecord(t *testing.T) {
 			}
 			var database int
 			fmt.Sscan(words[0], &database)
-			effects = append(effects, Effect{Database: database, Args: args})
+			effects = append(effects, effect.Effect{Database: database, Args: args})
 		}
 		f.RecordOn([]int{0}, effects)
 		f.Flush()

@@ -3,6 +3,8 @@ package replication
 import (
 	"context"
 	"io"
+
+	"hyperkv/internal/effect"
 )
 
 // A Host is the server whose dataset is replicated.
@@ -27,7 +29,7 @@ type Host interface {
 	// Apply does what the primary did. settled is called when it is done, before anything
 	// else can happen to the same keys. It belongs to one goroutine. An error says that
 	// something was left out.
-	Apply(unit []Effect, settled func()) error
+	Apply(unit []effect.Effect, settled func()) error
 	// Commit lets what was applied go where it is kept.
 	Commit()
 	// Kept says whether a log keeps what is applied, and whether all that was applied
@@ -71,7 +73,7 @@ type DiskHost interface {
 type BatchApplier interface {
 	// ApplyBatch has the result of Host.Apply for each unit in order. Unit i ends before effects[ends[i]]. Nobody may
 	// see a unit without all units before it.
-	ApplyBatch(effects []Effect, ends []int, progress Progress)
+	ApplyBatch(effects []effect.Effect, ends []int, progress Progress)
 }
 
 // Progress is told how far ApplyBatch has come, by one goroutine at a time.

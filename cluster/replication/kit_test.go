@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"sync"
 	"testing"
+
+	"hyperkv/internal/effect"
 )
 
 // toyHost is a dataset that is a list of what was done. Safe for concurrent use.
@@ -95,7 +97,7 @@ func (h *toyHost) Load(_ context.Context, file io.Reader, bytes int64) error {
 	return err
 }
 
-func (h *toyHost) Apply(unit []Effect, settled func()) error {
+func (h *toyHost) Apply(unit []effect.Effect, settled func()) error {
 	h.turn.Lock()
 	defer h.turn.Unlock()
 	text := ""

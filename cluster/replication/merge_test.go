@@ -11,15 +11,16 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
 )
 
 // recordOn records a unit of commands in one database.
 func recordOn(f *Feed, shards []int, database int, lines ...string) {
-	var effects []Effect
+	var effects []effect.Effect
 	for _, line := range lines {
-		effects = append(effects, Effect{Database: database, Args: bytes.Fields([]byte(line))})
+		effects = append(effects, effect.Effect{Database: database, Args: bytes.Fields([]byte(line))})
 	}
 	f.RecordOn(shards, effects)
 }
@@ -58,14 +59,14 @@ func TestStreamKeepsAcknowledgedOrder(t *testing.T) {
 			}
 			slices.Sort(on)
 			on = slices.Compact(on[:1+r.IntN(2)])
-			var effects []Effect
+			var effects []effect.Effect
 			for _, s := range on {
 				turns[s].Lock()
 				defer turns[s].Unlock()
-				effects = append(effects, Effect{Database: s % 16, Args: bytes.Fields([]byte(next(s)))})
+				effects = append(effects, effect.Effect{Database: s % 16, Args: bytes.Fields([]byte(next(s)))})
 			}
 			if chained {
-				effects = append(effects, Effect{Database: chain % 16, Args: bytes.Fields([]byte(next(chain)))})
+				effects = append(effects, effect.Effect{Database: chain % 16, Args: bytes.Fields([]byte(next(chain)))})
 			}
 			f.RecordOn(on, effects)
 		}

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 )
 
@@ -18,7 +19,7 @@ func (h *toyHost) record(n *Node, words ...string) {
 	for i, word := range words {
 		args[i] = []byte(word)
 	}
-	h.Exclusive(func() { n.feed.RecordOn([]int{0}, []Effect{{Args: args}}); n.feed.Flush() })
+	h.Exclusive(func() { n.feed.RecordOn([]int{0}, []effect.Effect{{Args: args}}); n.feed.Flush() })
 }
 
 // payload takes the snapshot out of what a replica was sent, and returns what is behind.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"strconv"
 
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 )
 
@@ -22,7 +23,7 @@ type stream struct {
 	parser resp.Parser
 	args   [][]byte // backs the Args of effects
 
-	effects []Effect
+	effects []effect.Effect
 	ends    []int      // of the units, in effects
 	marks   []unitMark // of the same units
 
@@ -192,7 +193,7 @@ func (s *stream) take(args [][]byte) error {
 			l.acknowledge()
 		}
 	default:
-		s.effects, s.cursor = append(s.effects, Effect{Database: s.database, Args: args}), ""
+		s.effects, s.cursor = append(s.effects, effect.Effect{Database: s.database, Args: args}), ""
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+
+	"hyperkv/internal/effect"
 )
 
 // batchHost is a toyHost that takes batches, and notes how many units each has.
@@ -14,7 +16,7 @@ type batchHost struct {
 	sizes []int
 }
 
-func (h *batchHost) ApplyBatch(effects []Effect, ends []int, progress Progress) {
+func (h *batchHost) ApplyBatch(effects []effect.Effect, ends []int, progress Progress) {
 	from := 0
 	for _, end := range ends {
 		_ = h.Apply(effects[from:end], func() {})

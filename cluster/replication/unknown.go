@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 )
 
@@ -21,7 +22,7 @@ type Dialects uint8
 const Foreign Dialects = 1<<Plain | 1<<Redis | 1<<Valkey
 
 // framing decides how the effects of one unit are sent.
-func (f *Feed) framing(effects []Effect) entry {
+func (f *Feed) framing(effects []effect.Effect) entry {
 	if len(effects) == 1 {
 		return entry{kind: plainEntry}
 	}

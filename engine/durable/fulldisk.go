@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hyperkv/engine"
-	"hyperkv/internal/backoff"
 	"hyperkv/internal/diskspace"
+	"hyperkv/internal/effect"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -54,7 +54,7 @@ const retryPauseMax = time.Minute
 func (r *retry) due() bool { return !time.Now().Before(r.at) }
 
 func (r *retry) postpone() {
-	r.pause = backoff.Double(r.pause, retryAfter, retryPauseMax)
+	r.pause = min(max(2*r.pause, retryAfter), retryPauseMax)
 	r.at = time.Now().Add(r.pause)
 }
 
@@ -92,7 +92,7 @@ type skipper struct{}
 
 func newSkipper(int, int, bool) journal.Player { return skipper{} }
 
-func (skipper) Play([]journal.Effect, bool) error { return nil }
+func (skipper) Play([]effect.Effect, bool) error { return nil }
 
 // openReplayed opens the journal behind a basis without replaying it.
 func (d *Data) openReplayed(b *Basis) (*journal.Journal, error) {

@@ -18,7 +18,7 @@ type player struct {
 
 	budget *loadBudget
 	// gathered are the effects of the units that were put off. Unit i ends before gathered[ends[i]], and has steps[i].
-	gathered []engine.Change
+	gathered []effect.Effect
 	ends     []int
 	steps    []journal.Step
 	// bytes is the size of the arguments in gathered. The units are played when it reaches gatherBytes.
@@ -29,7 +29,7 @@ type player struct {
 const gatheredMax, gatheredBytesMax = 128, 1 << 20
 
 // Play implements journal.Player.
-func (p *player) Play(effects []journal.Effect, shared bool) error {
+func (p *player) Play(effects []effect.Effect, shared bool) error {
 	if p.engine.Shards.Backend() != nil {
 		return p.PlayStep(effects, shared, journal.Step{})
 	}
@@ -42,7 +42,7 @@ func (p *player) Play(effects []journal.Effect, shared bool) error {
 }
 
 // PlayStep implements journal.CursorPlayer, for an engine with a backend.
-func (p *player) PlayStep(effects []journal.Effect, shared bool, step journal.Step) error {
+func (p *player) PlayStep(effects []effect.Effect, shared bool, step journal.Step) error {
 	for _, e := range effects {
 		for _, arg := range e.Args {
 			p.bytes += len(arg)
@@ -51,9 +51,9 @@ func (p *player) PlayStep(effects []journal.Effect, shared bool, step journal.St
 	due := shared || len(p.gathered)+len(effects) >= gatheredMax || p.bytes >= p.gatherBytes
 	for _, e := range effects {
 		if !due { // otherwise the borrowed effect lives long enough
-			e = journal.Effect(effect.Clone(effect.Effect(e)))
+			e = effect.Clone(e)
 		}
-		p.gathered = append(p.gathered, engine.Change(e))
+		p.gathered = append(p.gathered, e)
 	}
 	if p.ends, p.steps = append(p.ends, len(p.gathered)), append(p.steps, step); due {
 		return p.play(shared)
@@ -97,7 +97,7 @@ func (p *player) play(shared bool) error {
 }
 
 // playRun plays the units from changes[begin] on that have some ends, and bring so many bytes into memory.
-func (p *player) playRun(changes []engine.Change, begin int, ends []int, steps []journal.Step, bytes int64, shared bool) error {
+func (p *player) playRun(changes []effect.Effect, begin int, ends []int, steps []journal.Step, bytes int64, shared bool) error {
 	defer p.budget.release(p.budget.acquire(bytes))
 	defer p.engine.Fetch(changes[begin:ends[len(ends)-1]]).End()
 	for i, end := range ends {
@@ -112,7 +112,7 @@ func (p *player) playRun(changes []engine.Change, begin int, ends []int, steps [
 }
 
 // playUnit plays one unit. With holdsCursor, checkpoints wait for the end of the unit, so the unit must wait for none.
-func (p *player) playUnit(unit []engine.Change, shared, holdsCursor bool) error {
+func (p *player) playUnit(unit []effect.Effect, shared, holdsCursor bool) error {
 	for i, c := range unit {
 		// A short effect, such as SETRANGE or COPY, can make a large value.
 		switch shards := p.engine.Shards; {

@@ -6,7 +6,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/strings"
 	"hyperkv/internal/config"
-	"hyperkv/persist/journal"
+	"hyperkv/internal/effect"
 	"hyperkv/shard"
 )
 
@@ -21,7 +21,7 @@ func TestReplayOfSetAllocatesNothing(t *testing.T) {
 	for e.Shards.Of(key, shard.Hash(key)) != e.Shards.Shards[0] {
 		key = append(key, '+')
 	}
-	effects := []journal.Effect{{Args: [][]byte{[]byte("SET"), key, []byte("value")}}}
+	effects := []effect.Effect{{Args: [][]byte{[]byte("SET"), key, []byte("value")}}}
 	allocations := testing.AllocsPerRun(1000, func() {
 		if err := p.Play(effects, false); err != nil {
 			t.Fatal(err)

@@ -23,9 +23,9 @@ func newRecorder(e *engine.Engine, j *journal.Journal) *recorder {
 }
 
 // record is a shard.EffectSink. Only a unit of one shard has packed effects.
-func (r *recorder) record(held []*shard.Shard, effects []shard.Effect) {
+func (r *recorder) record(held []*shard.Shard, effects []effect.Effect) {
 	if len(held) == 1 {
-		r.journal.RecordUnit([]int{held[0].Index}, effect.As[journal.Effect](effects))
+		r.journal.RecordUnit([]int{held[0].Index}, effects)
 		return
 	}
 	s := r.splitters[held[0].Index]
@@ -45,7 +45,7 @@ func (r *recorder) record(held []*shard.Shard, effects []shard.Effect) {
 		}
 	}
 	if s.joint || !r.journal.RecordSplit(s.parts) {
-		r.journal.RecordUnit(s.shards, effect.As[journal.Effect](effects))
+		r.journal.RecordUnit(s.shards, effects)
 	}
 }
 
@@ -83,7 +83,7 @@ func (s *splitter) begin(held []*shard.Shard) {
 }
 
 // add adds an effect. It returns false if the effect concerns all shards that are held.
-func (s *splitter) add(e shard.Effect) bool {
+func (s *splitter) add(e effect.Effect) bool {
 	positions, step, named := s.engine.EffectKeys(e.Args, s.positions[:0])
 	s.positions = positions
 	s.effects++
@@ -103,7 +103,7 @@ func (s *splitter) add(e shard.Effect) bool {
 			s.addKey(part, e, e.Args[at:at+step])
 		case i == 0:
 			first = part
-			s.parts[part].Effects = append(s.parts[part].Effects, journal.Effect(e))
+			s.parts[part].Effects = append(s.parts[part].Effects, e)
 		case part != first:
 			s.joint = true
 		}
@@ -123,11 +123,11 @@ func (s *splitter) part(index int) int {
 }
 
 // addKey adds a key with its arguments to a part's share of a divided effect.
-func (s *splitter) addKey(part int, e shard.Effect, keyArgs [][]byte) {
+func (s *splitter) addKey(part int, e effect.Effect, keyArgs [][]byte) {
 	p, a := &s.parts[part], &s.args[part]
 	if a.effect != s.effects {
 		a.effect, a.from, a.args = s.effects, len(a.args), append(a.args, e.Args[0])
-		p.Effects = append(p.Effects, journal.Effect{Database: e.Database})
+		p.Effects = append(p.Effects, effect.Effect{Database: e.Database})
 	}
 	a.args = append(a.args, keyArgs...)
 	p.Effects[len(p.Effects)-1].Args = a.args[a.from:]

@@ -9,6 +9,7 @@ import (
 	"hyperkv/engine/sets"
 	"hyperkv/engine/strings"
 	"hyperkv/internal/config"
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
 	"hyperkv/shard"
@@ -33,7 +34,7 @@ func TestRecordingAllocatesNothing(t *testing.T) {
 	f := func(held []*shard.Shard, command string) {
 		t.Helper()
 		// So many that a copy would not fit on the stack.
-		effects := make([]shard.Effect, 4)
+		effects := make([]effect.Effect, 4)
 		for i := range effects {
 			effects[i].Args = bytes.Fields([]byte(command))
 		}

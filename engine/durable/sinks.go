@@ -19,7 +19,7 @@ type effectSinks struct {
 func (s *effectSinks) listen(c *shard.Call) {
 	sink := both(s.journal, s.feed)
 	if unchanged := s.unchanged; unchanged != nil {
-		sink = both(sink, func([]*shard.Shard, []shard.Effect) { unchanged.Store(false) })
+		sink = both(sink, func([]*shard.Shard, []effect.Effect) { unchanged.Store(false) })
 	}
 	c.SetPackedEffects(sink)
 }
@@ -29,7 +29,7 @@ func unpacking(sink shard.EffectSink, databasesMax int) shard.EffectSink {
 	if sink == nil {
 		return nil
 	}
-	return func(shards []*shard.Shard, effects []shard.Effect) {
+	return func(shards []*shard.Shard, effects []effect.Effect) {
 		if effects = effect.Unpack(effects, databasesMax); len(effects) > 0 {
 			sink(shards, effects)
 		}
@@ -44,7 +44,7 @@ func both(first, second shard.EffectSink) shard.EffectSink {
 	case second == nil:
 		return first
 	}
-	return func(shards []*shard.Shard, effects []shard.Effect) {
+	return func(shards []*shard.Shard, effects []effect.Effect) {
 		first(shards, effects)
 		second(shards, effects)
 	}

@@ -17,6 +17,7 @@ import (
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
 	"hyperkv/internal/difftest"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -28,11 +29,11 @@ const epoch = 1_700_000_000_000
 // record is what an engine said that it did. Safe for concurrent use.
 type record struct {
 	mu    sync.Mutex // effects come from whoever holds a shard
-	units [][]shard.Effect
+	units [][]effect.Effect
 }
 
-func (r *record) sink(_ []*shard.Shard, effects []shard.Effect) {
-	unit := make([]shard.Effect, len(effects))
+func (r *record) sink(_ []*shard.Shard, effects []effect.Effect) {
+	unit := make([]effect.Effect, len(effects))
 	for i, e := range effects {
 		unit[i].Database = e.Database
 		for _, arg := range e.Args {
@@ -207,7 +208,7 @@ func (l *lab) members(t testing.TB, c *engine.Client, key string) string {
 }
 
 // replay does what a record says, and each of it has to work.
-func (l *lab) replay(t testing.TB, units [][]shard.Effect) {
+func (l *lab) replay(t testing.TB, units [][]effect.Effect) {
 	t.Helper()
 	c := l.client(t)
 	defer c.Close()

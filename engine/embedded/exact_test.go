@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"hyperkv/engine"
-	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -59,7 +58,7 @@ func (f *followed) repeat() {
 	changes := slices.Concat(f.leader.record.units...)
 	f.leader.record.units = nil
 	var err error
-	f.follower.Shards.NewExclusive().Run(false, func(c *shard.Call) { err = f.follower.NewApplier().Repeat(c, effect.As[engine.Change](changes)) })
+	f.follower.Shards.NewExclusive().Run(false, func(c *shard.Call) { err = f.follower.NewApplier().Repeat(c, changes) })
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -221,7 +222,7 @@ func TestTransferApplied(t *testing.T) {
 		added++
 		return err
 	})
-	err := l.NewApplier().Apply([]engine.Change{{Args: [][]byte{[]byte("RENAME"), []byte("set"), []byte("away")}}}, func() { settled = true })
+	err := l.NewApplier().Apply([]effect.Effect{{Args: [][]byte{[]byte("RENAME"), []byte("set"), []byte("away")}}}, func() { settled = true })
 	stop()
 	if err != nil || !settled {
 		t.Fatalf("settled %v: %v", settled, err)

@@ -8,6 +8,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -19,7 +20,7 @@ func TestWriteOfManyKeysIsOneRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	var records atomic.Int64
-	e, err := engine.New(engine.Options{Config: c, Families: embedded.Families(), Effects: func([]*shard.Shard, []shard.Effect) { records.Add(1) }})
+	e, err := engine.New(engine.Options{Config: c, Families: embedded.Families(), Effects: func([]*shard.Shard, []effect.Effect) { records.Add(1) }})
 	if err != nil {
 		t.Fatal(err)
 	}

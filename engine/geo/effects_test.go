@@ -11,6 +11,7 @@ import (
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/config"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -21,7 +22,7 @@ type recorder struct {
 	effects []string
 }
 
-func (r *recorder) sink(_ []*shard.Shard, effects []shard.Effect) {
+func (r *recorder) sink(_ []*shard.Shard, effects []effect.Effect) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, e := range effects {

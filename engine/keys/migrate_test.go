@@ -14,6 +14,7 @@ import (
 	"hyperkv/engine/keys"
 	"hyperkv/engine/streams"
 	"hyperkv/engine/strings"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
@@ -194,7 +195,7 @@ func TestMigrateIsCutOff(t *testing.T) {
 	var mu sync.Mutex
 	var recorded []string
 	s.Shards.NewExclusive().Run(false, func(c *shard.Call) {
-		c.SetEffects(func(_ []*shard.Shard, effects []shard.Effect) {
+		c.SetEffects(func(_ []*shard.Shard, effects []effect.Effect) {
 			mu.Lock()
 			defer mu.Unlock()
 			for _, e := range effects {

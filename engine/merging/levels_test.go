@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/topology"
-	"hyperkv/shard"
 	"hyperkv/shard/object"
 )
 
@@ -41,7 +41,7 @@ func (s *site) upgrade() {
 		}
 	}
 	for i := range s.records {
-		s.records[i] = slices.DeleteFunc(s.records[i], func(e shard.Effect) bool {
+		s.records[i] = slices.DeleteFunc(s.records[i], func(e effect.Effect) bool {
 			return len(e.Args) > 1 && bytes.HasSuffix(e.Args[1], []byte("levels"))
 		})
 	}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/invariant"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
@@ -33,7 +33,7 @@ func (k *key) executeWith(args [][]byte, keyAt int, handler shard.Handler) {
 		handler = command.Run
 	}
 	if m := &k.engine.Monitors; k.merging && m.Watching() {
-		m.ShowReplicated(fmt.Sprint("site:", k.sender), engine.Change{Database: k.database, Args: args})
+		m.ShowReplicated(fmt.Sprint("site:", k.sender), effect.Effect{Database: k.database, Args: args})
 	}
 	if c.Execute(handler, clock.TakeStamp()); k.shard.MayUndo() {
 		c.RaiseReadFailure()

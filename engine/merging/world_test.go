@@ -103,7 +103,7 @@ type site struct {
 	isOlder bool
 
 	mu      sync.Mutex
-	records [][]shard.Effect
+	records [][]effect.Effect
 	// listedMax is the longest list of effects that a unit has held in memory.
 	listedMax int
 }
@@ -222,7 +222,7 @@ func (s *site) newLife() uint64 {
 	return s.lives<<16*(ledger.AdoptingLife-1) + s.lives/4%3
 }
 
-func (s *site) record(_ []*shard.Shard, effects []shard.Effect) {
+func (s *site) record(_ []*shard.Shard, effects []effect.Effect) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.listedMax = max(s.listedMax, len(effects))

@@ -65,7 +65,7 @@ func (s *state) arrive(m *topology.Move, step byte, effects []byte) error {
 }
 
 // write does something as the leader, in slices, and returns when it is committed.
-func (s *state) write(l *lead, changes []engine.Change) error {
+func (s *state) write(l *lead, changes []effect.Effect) error {
 	if l == nil {
 		return group.ErrNotLeader
 	}
@@ -84,9 +84,9 @@ func (s *state) write(l *lead, changes []engine.Change) error {
 // forget deletes the keys of slots that the group does not serve.
 func (s *state) forget(l *lead, slots slot.Range) error {
 	return s.eachKeys(l, slots, func(keys []place) error {
-		changes := make([]engine.Change, len(keys))
+		changes := make([]effect.Effect, len(keys))
 		for i, at := range keys {
-			changes[i] = engine.Change{Database: at.database, Args: [][]byte{[]byte("DEL"), []byte(at.key)}}
+			changes[i] = effect.Effect{Database: at.database, Args: [][]byte{[]byte("DEL"), []byte(at.key)}}
 		}
 		return s.write(l, changes)
 	})

@@ -80,7 +80,7 @@ func (s *state) sample(c *shard.Call, w *walk) []byte {
 }
 
 // fetchSampled reads the values of samples from the storage backend, so that compare does not read them under the turns.
-func (s *state) fetchSampled(samples []engine.Change) *shard.Lease {
+func (s *state) fetchSampled(samples []effect.Effect) *shard.Lease {
 	set := s.engine.Shards
 	if set.Backend() == nil {
 		return nil
@@ -98,7 +98,7 @@ func (s *state) fetchSampled(samples []engine.Change) *shard.Lease {
 }
 
 // compare holds the samples of a leader against this replica.
-func (s *state) compare(index uint64, samples []engine.Change) {
+func (s *state) compare(index uint64, samples []effect.Effect) {
 	s.exclusive(func(c *shard.Call) {
 		_ = timeless(c, func(c *shard.Call) error {
 			for _, sample := range samples {
@@ -112,7 +112,7 @@ func (s *state) compare(index uint64, samples []engine.Change) {
 	})
 }
 
-func (s *state) matches(c *shard.Call, sample engine.Change) bool {
+func (s *state) matches(c *shard.Call, sample effect.Effect) bool {
 	if len(sample.Args) == 0 || sample.Database >= c.Databases() {
 		return false
 	}

@@ -180,7 +180,7 @@ func (x *departure) After(c *shard.Change) {
 }
 
 // ledgerChanged is After for the ledger, of which observers hear nothing.
-func (x *departure) ledgerChanged(e *shard.Effect) {
+func (x *departure) ledgerChanged(e *effect.Effect) {
 	keys := e.Args[1:2]
 	if resp.WordIs(e.Args[0], "DEL") {
 		keys = e.Args[1:]

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"hyperkv/engine"
 	"hyperkv/internal/effect"
 	"hyperkv/internal/longcopy"
 )
@@ -26,7 +25,7 @@ func unknownOrigin(origin uint8) error {
 var errMalformed = errors.New("effects of another node are malformed")
 
 // decodeBatch is effect.Decoder.Batch for bytes of another node.
-func decodeBatch(d *effect.Decoder, p []byte) ([]engine.Change, error) {
+func decodeBatch(d *effect.Decoder, p []byte) ([]effect.Effect, error) {
 	effects, ok := d.Batch(p)
 	if !ok {
 		return nil, errMalformed
@@ -34,7 +33,7 @@ func decodeBatch(d *effect.Decoder, p []byte) ([]engine.Change, error) {
 	if len(p) >= longcopy.HugeBytes {
 		copyKeysOfLongValues(effects)
 	}
-	return effect.As[engine.Change](effects), nil
+	return effects, nil
 }
 
 // copyKeysOfLongValues gives the first argument of each effect with a long value its own memory. A shard may refer to the key of

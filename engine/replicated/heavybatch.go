@@ -4,6 +4,7 @@ import (
 	"hyperkv/cluster/group"
 	"hyperkv/engine"
 	"hyperkv/internal/accounts"
+	"hyperkv/internal/effect"
 	"hyperkv/shard"
 )
 
@@ -30,12 +31,12 @@ func (s *state) batchBudget() int64 {
 func (s *state) leaveReserve() { s.engine.Shards.LeaveRoom(accounts.CatchUp.Of(s.engine.MaxMemory())) }
 
 // addedBytes is about how much memory the changes add if they are applied together.
-func (s *state) addedBytes(changes []engine.Change) int64 {
+func (s *state) addedBytes(changes []effect.Effect) int64 {
 	return s.engine.SplitIntoRuns(changes, []int{len(changes)}, 0)[0].Bytes
 }
 
 // applyChanges applies a batch of originEffects or originIntake.
-func (s *state) applyChanges(changes []engine.Change, b *group.Batch) error {
+func (s *state) applyChanges(changes []effect.Effect, b *group.Batch) error {
 	s.awaitStalls()
 	budget := s.batchBudget()
 	if budget == 0 {
@@ -74,12 +75,12 @@ func (s *state) awaitStalls() {
 	_ = s.engine.AwaitWrite(s.ctx, write) // a committed batch is applied also while the node stops
 }
 
-func (s *state) applyWhole(changes []engine.Change, b *group.Batch) error {
+func (s *state) applyWhole(changes []effect.Effect, b *group.Batch) error {
 	return s.applyRun(changes, b, true)
 }
 
 // applyInRuns is step 3. After an error the state stays half applied until it is loaded again.
-func (s *state) applyInRuns(changes []engine.Change, runs []engine.Run, b *group.Batch) error {
+func (s *state) applyInRuns(changes []effect.Effect, runs []engine.Run, b *group.Batch) error {
 	s.halfApplied.Store(true)
 	s.suspend() // waits for the reads that have found the replica fresh
 	s.resume()
@@ -95,7 +96,7 @@ func (s *state) applyInRuns(changes []engine.Change, runs []engine.Run, b *group
 }
 
 // applyRun applies consecutive changes of a batch atomically. last reports whether they complete the batch.
-func (s *state) applyRun(changes []engine.Change, b *group.Batch, last bool) (err error) {
+func (s *state) applyRun(changes []effect.Effect, b *group.Batch, last bool) (err error) {
 	defer s.engine.Fetch(changes).End()
 	s.exclusive(func(c *shard.Call) {
 		if b.Origin == originIntake {

@@ -14,7 +14,7 @@ import (
 
 // A primary runs RENAME, LMOVE or SUNIONSTORE over any keys, and no leader here may have them all.
 
-func placesOf(c *engine.Command, change engine.Change, keys []int) (places []place) {
+func placesOf(c *engine.Command, change effect.Effect, keys []int) (places []place) {
 	args := change.Args
 	for _, at := range keys {
 		places = append(places, place{change.Database, string(args[at])})
@@ -28,7 +28,7 @@ func placesOf(c *engine.Command, change engine.Change, keys []int) (places []pla
 }
 
 // cross runs a command over several groups on copies of its keys, and adds those that it has changed.
-func (in *Intake) cross(ctx context.Context, change engine.Change, places []place) error {
+func (in *Intake) cross(ctx context.Context, change effect.Effect, places []place) error {
 	copies, err := in.fetch(ctx, places)
 	if err == nil && in.scratch == nil {
 		in.scratch, _, err = in.d.newScratch()
@@ -39,7 +39,7 @@ func (in *Intake) cross(ctx context.Context, change engine.Change, places []plac
 	applier, before := in.scratch.NewApplier(), map[place][]byte{}
 	in.scratch.Shards.NewExclusive().Run(false, func(c *shard.Call) {
 		defer c.FlushAll(false)
-		after := func(changes []engine.Change, visit func(place, []byte)) error {
+		after := func(changes []effect.Effect, visit func(place, []byte)) error {
 			if err := applier.Repeat(c, changes); err != nil {
 				return unfit{err}
 			}
@@ -53,7 +53,7 @@ func (in *Intake) cross(ctx context.Context, change engine.Change, places []plac
 		if err = after(copies, func(at place, encoded []byte) { before[at] = encoded }); err != nil {
 			return
 		}
-		err = after([]engine.Change{change}, func(at place, encoded []byte) {
+		err = after([]effect.Effect{change}, func(at place, encoded []byte) {
 			if group := in.groupOf([]byte(at.key)); !slices.Equal(encoded, before[at]) {
 				in.parcels[group] = append(in.parcels[group], encoded...)
 			}
@@ -63,7 +63,7 @@ func (in *Intake) cross(ctx context.Context, change engine.Change, places []plac
 }
 
 // fetch returns the effects that make keys what they are in the cluster.
-func (in *Intake) fetch(ctx context.Context, places []place) ([]engine.Change, error) {
+func (in *Intake) fetch(ctx context.Context, places []place) ([]effect.Effect, error) {
 	for _, at := range places {
 		if err := in.admits(at.database, []byte(at.key)); err != nil {
 			return nil, unfit{err}

@@ -8,12 +8,13 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/indexes"
+	"hyperkv/internal/effect"
 	"hyperkv/resp"
 )
 
 // Apply adds commands of a primary. Each group takes its part of them as one, unless one has to read the keys of
 // several groups. Deliver has to follow.
-func (in *Intake) Apply(ctx context.Context, changes []engine.Change) error {
+func (in *Intake) Apply(ctx context.Context, changes []effect.Effect) error {
 	for _, change := range changes {
 		if err := in.route(ctx, change); errors.As(err, new(unfit)) {
 			in.leftOut = append(in.leftOut, fmt.Errorf("%.64q: %w", change.Args[:min(2, len(change.Args))], err))
@@ -27,7 +28,7 @@ func (in *Intake) Apply(ctx context.Context, changes []engine.Change) error {
 // unfit is why a command is left out, while the others go on.
 type unfit struct{ error }
 
-func (in *Intake) route(ctx context.Context, change engine.Change) error {
+func (in *Intake) route(ctx context.Context, change effect.Effect) error {
 	e, args := in.d.engine, change.Args
 	c := e.Table.Lookup(indexes.CommandName(args[0]))
 	if c != nil && len(c.Subcommands) > 0 && c.Name != "FUNCTION" && c.Name != "SCRIPT" && len(args) > 1 {
@@ -89,7 +90,7 @@ func (in *Intake) purge(ctx context.Context, first, end int) error {
 	return err
 }
 
-func (in *Intake) routeByKeys(ctx context.Context, c *engine.Command, change engine.Change) error {
+func (in *Intake) routeByKeys(ctx context.Context, c *engine.Command, change effect.Effect) error {
 	args := change.Args
 	keys, _ := c.KeyPositions(args)
 	if len(keys) == 0 {

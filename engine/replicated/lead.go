@@ -112,7 +112,7 @@ type recorder struct {
 const recorderKeepBytes = 64 << 10
 
 // record is the shard.EffectSink. Libraries of functions and search indexes are in no group's log: see sharing.
-func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
+func (d *Dataset) record(shards []*shard.Shard, effects []effect.Effect) {
 	r := &d.recorders[shards[0].Index]
 	if r.lead == nil {
 		return
@@ -121,7 +121,7 @@ func (d *Dataset) record(shards []*shard.Shard, effects []shard.Effect) {
 	if r.lead.receipt != nil {
 		batch.Tail, origin, r.lead.receipt = append(batch.Tail, r.lead.receipt...), originIntake, nil
 	}
-	effect.EachRun(effects, func(run []shard.Effect) {
+	effect.EachRun(effects, func(run []effect.Effect) {
 		for i := range run {
 			if name := run[i].Args[0]; !resp.WordIs(name, "FUNCTION") && !indexes.IsCommand(name) {
 				batch.Append(run[i].Database, run[i].Args)

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"hyperkv/cluster/group"
-	"hyperkv/engine"
 	"hyperkv/internal/effect"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
@@ -48,7 +47,7 @@ type deed struct {
 	as      *lead
 	from    string
 	receipt receipt
-	changes []engine.Change
+	changes []effect.Effect
 }
 
 func (d *Dataset) answerDeed(ctx context.Context, from string, message []byte) (answer []byte, err error) {
@@ -123,8 +122,8 @@ func (s *state) keepReceipt(name string, r receipt) {
 }
 
 // takeReceipts keeps those among the effects of a batch, where they have no name, and returns the others.
-func (s *state) takeReceipts(changes []engine.Change) []engine.Change {
-	return slices.DeleteFunc(changes, func(c engine.Change) bool {
+func (s *state) takeReceipts(changes []effect.Effect) []effect.Effect {
+	return slices.DeleteFunc(changes, func(c effect.Effect) bool {
 		is := isReceipt(c)
 		if is {
 			s.keepReceipt(string(c.Args[1]), receiptOf(c.Args[2]))
@@ -133,7 +132,7 @@ func (s *state) takeReceipts(changes []engine.Change) []engine.Change {
 	})
 }
 
-func isReceipt(c engine.Change) bool {
+func isReceipt(c effect.Effect) bool {
 	return len(c.Args) == 3 && len(c.Args[0]) == 0 && len(c.Args[2]) == receiptBytes
 }
 
@@ -155,11 +154,11 @@ func (x *deed) purgeShard(ctx context.Context, sh *shard.Shard, database int) (e
 	for cursor, more := uint64(0), true; more && err == nil; {
 		more = false
 		err = x.unlessDone(func(c *shard.Call) error {
-			var changes []engine.Change
+			var changes []effect.Effect
 			intake := x.topology.Load().Intakes[x.from]
 			cursor = sh.ScanSlots(database, cursor, AllSlots[0], func(key []byte) {
 				if intake.Has(slot.Of(key)) {
-					changes = append(changes, engine.Change{Database: database, Args: [][]byte{[]byte("DEL"), slices.Clone(key)}})
+					changes = append(changes, effect.Effect{Database: database, Args: [][]byte{[]byte("DEL"), slices.Clone(key)}})
 				}
 			})
 			more = cursor != 0

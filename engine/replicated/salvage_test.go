@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/engine"
 	"hyperkv/engine/embedded"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/testkit"
@@ -25,9 +25,9 @@ func leading(t *testing.T, d *Dataset, number int) (s *state, write func(lines .
 	testkit.Eventually(t, "the node to lead", func() bool { return s.lead.Load() != nil })
 	return s, func(lines ...string) {
 		t.Helper()
-		var changes []engine.Change
+		var changes []effect.Effect
 		for _, line := range lines {
-			changes = append(changes, engine.Change{Args: bytes.Fields([]byte(line))})
+			changes = append(changes, effect.Effect{Args: bytes.Fields([]byte(line))})
 		}
 		succeed(t, s.write(s.lead.Load(), changes))
 	}

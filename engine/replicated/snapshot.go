@@ -16,6 +16,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/snapshot"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/longcopy"
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
@@ -112,7 +113,7 @@ func (b *openBlock) Close() error {
 	return b.err
 }
 
-var flushAll = []engine.Change{{Args: [][]byte{[]byte("FLUSHALL")}}}
+var flushAll = []effect.Effect{{Args: [][]byte{[]byte("FLUSHALL")}}}
 
 // Load implements group.State. The replica is not fresh meanwhile, and those who have found it so before are gone
 // once the fence is adopted.

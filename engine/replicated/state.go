@@ -219,7 +219,7 @@ func (s *state) apply(b *group.Batch) error {
 const parallelBatchBytes = 16 << 10
 
 // repeat needs the turns.
-func (s *state) repeat(c *shard.Call, changes []engine.Change, of *group.Batch) error {
+func (s *state) repeat(c *shard.Call, changes []effect.Effect, of *group.Batch) error {
 	if m := &s.engine.Monitors; m.Watching() {
 		m.ShowReplicated(fmt.Sprint("group:", s.group), changes...)
 	}

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hyperkv/engine"
 	"hyperkv/engine/values"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
@@ -72,9 +72,9 @@ func (s *state) dropStrays(l *lead, epoch uint64) error {
 		if len(keys) == 0 {
 			return nil
 		}
-		changes := make([]engine.Change, len(keys))
+		changes := make([]effect.Effect, len(keys))
 		for i, at := range keys {
-			changes[i] = engine.Change{Database: at.database, Args: [][]byte{[]byte("DEL"), []byte(at.key)}}
+			changes[i] = effect.Effect{Database: at.database, Args: [][]byte{[]byte("DEL"), []byte(at.key)}}
 		}
 		return s.write(l, changes)
 	})

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"hyperkv/cluster/node"
-	"hyperkv/engine"
 	"hyperkv/internal/effect"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
@@ -52,7 +51,7 @@ type stream struct {
 	usersEpoch  uint64
 
 	decoder effect.Decoder
-	unit    []engine.Change
+	unit    []effect.Effect
 	args    [][]byte // backs unit
 }
 
@@ -222,7 +221,7 @@ func (s *stream) passBatch(number int, b pulled) (mayPass bool, err error) {
 			continue
 		}
 		s.args = append(s.args, c.Args...)
-		s.unit = append(s.unit, engine.Change{Database: c.Database, Args: slices.Clip(s.args[len(s.args)-len(c.Args):])})
+		s.unit = append(s.unit, effect.Effect{Database: c.Database, Args: slices.Clip(s.args[len(s.args)-len(c.Args):])})
 		name := c.Args[0]
 		flushesAll := resp.WordIs(name, "FLUSHALL")
 		switch flushes := flushesAll || resp.WordIs(name, "FLUSHDB"); {
@@ -236,7 +235,7 @@ func (s *stream) passBatch(number int, b pulled) (mayPass bool, err error) {
 }
 
 // hasKeyIn goes by the first key: where slots can move, all keys of an effect have one slot.
-func (s *stream) hasKeyIn(slots slot.Range, c engine.Change) bool {
+func (s *stream) hasKeyIn(slots slot.Range, c effect.Effect) bool {
 	command, err := s.engine.Table.Resolve(c.Args)
 	if err != nil {
 		return false

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/search/lexicon"
 )
@@ -47,18 +47,18 @@ func definitionsOf(shared entries) (*definitions, error) {
 	return all, err
 }
 
-func commandIn(database int, words ...string) engine.Change {
+func commandIn(database int, words ...string) effect.Effect {
 	args := make([][]byte, len(words))
 	for i, word := range words {
 		args[i] = []byte(word)
 	}
-	return engine.Change{Database: database, Args: args}
+	return effect.Effect{Database: database, Args: args}
 }
 
 // commandsTo returns the commands that make other definitions of these. Removals come first, since a function or an alias may
 // have gone to another owner. No command deletes documents: the groups' logs have those deletions.
-func (from *definitions) commandsTo(to *definitions) []engine.Change {
-	var removals, additions []engine.Change
+func (from *definitions) commandsTo(to *definitions) []effect.Effect {
+	var removals, additions []effect.Effect
 	for name, source := range from.libraries {
 		if !bytes.Equal(source, to.libraries[name]) {
 			removals = append(removals, commandIn(0, "FUNCTION", "DELETE", name))
@@ -104,15 +104,15 @@ func addsFields(old, x rdb.Index) bool {
 	return len(more) == 0 || len(more) > 3 && strings.EqualFold(more[1], "AS")
 }
 
-func commandsOf(x rdb.Index) (commands []engine.Change) {
+func commandsOf(x rdb.Index) (commands []effect.Effect) {
 	for _, args := range x.Commands() {
-		commands = append(commands, engine.Change{Database: x.Database, Args: args})
+		commands = append(commands, effect.Effect{Database: x.Database, Args: args})
 	}
 	return commands
 }
 
 // extensions returns the commands that add the fields, aliases and words that a definition has gained.
-func extensions(old, x rdb.Index) (commands []engine.Change) {
+func extensions(old, x rdb.Index) (commands []effect.Effect) {
 	if more := x.Args[len(old.Args):]; len(more) > 0 {
 		commands = append(commands, commandIn(x.Database, slices.Concat([]string{"FT.ALTER", x.Name, "SCHEMA", "ADD"}, more)...))
 	}
@@ -123,7 +123,7 @@ func extensions(old, x rdb.Index) (commands []engine.Change) {
 	return append(commands, commandsOf(x)[1:]...) // without FT.CREATE
 }
 
-func wordsToDelete(dictionary rdb.Index, staying lexicon.Set) []engine.Change {
+func wordsToDelete(dictionary rdb.Index, staying lexicon.Set) []effect.Effect {
 	dictionary.Words = dictionary.Words.Without(slices.Collect(staying.All()))
 	commands := commandsOf(dictionary)
 	for _, c := range commands {
@@ -134,7 +134,7 @@ func wordsToDelete(dictionary rdb.Index, staying lexicon.Set) []engine.Change {
 
 // afterFlush returns the commands that make the indexes of a database again, or of all: a follower's flush drops them, whereas the
 // cluster drops them by a change of its topology, or not at all.
-func (all *definitions) afterFlush(database int, everywhere bool) (commands []engine.Change) {
+func (all *definitions) afterFlush(database int, everywhere bool) (commands []effect.Effect) {
 	for _, x := range all.indexes {
 		if everywhere || x.Database == database {
 			commands = append(commands, commandsOf(x)...)

@@ -14,14 +14,14 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
-	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/topology"
 )
 
 // A StreamSink is the followers of one node. Add, Mark and End are called one at a time.
 type StreamSink interface {
 	// Add is given borrowed effects, which happen at once, and the cursor behind them.
-	Add(effects []engine.Change, cursor string)
+	Add(effects []effect.Effect, cursor string)
 	// Mark returns the offset behind the mark.
 	Mark(StreamMark) (offset int64)
 	// End says that the stream cannot go on. Followers are to get what was added, and then need a snapshot.

@@ -79,7 +79,7 @@ func (t *trial) Apply(b group.Batch) error {
 	return unknownOrigin(b.Origin)
 }
 
-func (t *trial) repeat(changes []engine.Change) (err error) {
+func (t *trial) repeat(changes []effect.Effect) (err error) {
 	t.withTurn(func(s *shard.Shard) { err = t.applier.Repeat(s.Call(), changes) })
 	return err
 }

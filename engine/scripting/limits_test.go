@@ -10,6 +10,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -234,7 +235,7 @@ func repeatsAt(t *testing.T, bytes int) testkit.Doer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, err := engine.New(engine.Options{Config: cfg, Families: embedded.Families(), Effects: func([]*shard.Shard, []shard.Effect) {}})
+	e, err := engine.New(engine.Options{Config: cfg, Families: embedded.Families(), Effects: func([]*shard.Shard, []effect.Effect) {}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -42,7 +42,7 @@ var allowed = []struct {
 	// The life of a process, which does not know the server that it runs.
 	{"cmd/hyperkv/process", []string{"internal/accounts", "engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/malloc", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
-	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/rdb", "internal/redisfiles", "engine/snapshot", "engine/tiering",
+	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/effect", "internal/rdb", "internal/redisfiles", "engine/snapshot", "engine/tiering",
 		"engine/embedded", "resp", "internal/config",
 		"persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/config", "internal/shell", "internal/client", "internal/origin", "internal/progress", "internal/quantity"}},
 	{"cmd/hyperkv/archiving", []string{"cmd/hyperkv/datatools", "persist/archive", "persist/journal", "persist/wal", "persist/snapshot", "persist/datadir", "persist/disk",

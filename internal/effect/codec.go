@@ -20,13 +20,13 @@ func Append(dst []byte, database int, args ...[]byte) []byte {
 }
 
 // AppendUnit appends effects as a unit.
-func AppendUnit[E Record](dst []byte, effects []E) []byte {
+func AppendUnit(dst []byte, effects []Effect) []byte {
 	return appendEffects(binary.AppendUvarint(dst, uint64(count(effects))), effects)
 }
 
-func appendEffects[E Record](dst []byte, effects []E) []byte {
+func appendEffects(dst []byte, effects []Effect) []byte {
 	for i := range effects {
-		if e := Effect(effects[i]); e.isPacked() {
+		if e := effects[i]; e.isPacked() {
 			dst = e.appendBatch(dst)
 		} else {
 			dst = Append(dst, e.Database, e.Args...)
@@ -36,12 +36,12 @@ func appendEffects[E Record](dst []byte, effects []E) []byte {
 }
 
 // UnitBytes is how many bytes AppendUnit appends.
-func UnitBytes[E Record](effects []E) int { return VarintBytes(count(effects)) + batchBytes(effects) }
+func UnitBytes(effects []Effect) int { return VarintBytes(count(effects)) + batchBytes(effects) }
 
 // batchBytes is how many bytes appendEffects appends.
-func batchBytes[E Record](effects []E) (size int) {
+func batchBytes(effects []Effect) (size int) {
 	for i := range effects {
-		e := Effect(effects[i])
+		e := effects[i]
 		if e.isPacked() {
 			size += e.ArgBytes()
 			continue

@@ -9,8 +9,5 @@
 // A unit has a count, because it is one atomic write. A batch has none, so that batches can be joined by appending
 // their bytes. Both formats are on users' disks and cannot change.
 //
-// Each importable package on this path defines an effect type of its own, because the Go API promises different types.
-// All have the same fields (Record), and As passes a slice from one package to the next without a copy.
-//
 // Start with Effect in effect.go; codec.go has the encoding, and packed.go the form of a long unit in memory.
 package effect

@@ -15,13 +15,13 @@ import (
 // the effects that it stands for.
 
 // Pack returns one packed effect for at least one effect. The result borrows nothing.
-func Pack[E Record](effects []E) E {
+func Pack(effects []Effect) Effect {
 	scratch := packScratch.Get().(*[]byte)
 	defer packScratch.Put(scratch)
 	size := batchBytes(effects)
 	*scratch = appendEffects(slices.Grow((*scratch)[:0], size+s2block.MaxEncodedLen(size)), effects)
 	block := s2block.Encode((*scratch)[size:cap(*scratch)], *scratch)
-	return E(Effect{Database: -count(effects), Args: [][]byte{bytes.Clone(block)}})
+	return Effect{Database: -count(effects), Args: [][]byte{bytes.Clone(block)}}
 }
 
 var packScratch = sync.Pool{New: func() any { return new([]byte) }}
@@ -50,22 +50,22 @@ func (e Effect) appendBatch(dst []byte) []byte {
 }
 
 // count returns how many effects a list stands for.
-func count[E Record](effects []E) (n int) {
+func count(effects []Effect) (n int) {
 	for i := range effects {
-		n += max(1, -Effect(effects[i]).Database)
+		n += max(1, -effects[i].Database)
 	}
 	return n
 }
 
 // EachRun calls f with the runs of plain effects that a list stands for, in order. f borrows each run.
-func EachRun[E Record](effects []E, f func(run []E)) {
+func EachRun(effects []Effect, f func(run []Effect)) {
 	from := 0
 	for i := range effects {
-		if e := Effect(effects[i]); e.isPacked() {
+		if e := effects[i]; e.isPacked() {
 			if from < i {
 				f(effects[from:i])
 			}
-			f(As[E](e.unpack()))
+			f(e.unpack())
 			from = i + 1
 		}
 	}
@@ -87,19 +87,19 @@ const clonedBytesMax = 1 << 10
 
 // Unpack returns the plain effects that a list stands for, without those of databases from databasesMax on. The result borrows
 // from the list, and is the list itself if that needs no change.
-func Unpack[E Record](effects []E, databasesMax int) []E {
-	hasPacked := slices.ContainsFunc(effects, func(e E) bool { return Effect(e).isPacked() })
-	if !hasPacked && !slices.ContainsFunc(effects, func(e E) bool { return Effect(e).Database >= databasesMax }) {
+func Unpack(effects []Effect, databasesMax int) []Effect {
+	hasPacked := slices.ContainsFunc(effects, Effect.isPacked)
+	if !hasPacked && !slices.ContainsFunc(effects, func(e Effect) bool { return e.Database >= databasesMax }) {
 		return effects
 	}
-	plain := make([]E, 0, len(effects))
-	EachRun(effects, func(run []E) {
+	plain := make([]Effect, 0, len(effects))
+	EachRun(effects, func(run []Effect) {
 		for i := range run {
-			if e := Effect(run[i]); e.Database < databasesMax {
+			if e := run[i]; e.Database < databasesMax {
 				if hasPacked && e.ArgBytes() <= clonedBytesMax { // or the effects that are left out would stay in memory
 					e = Clone(e)
 				}
-				plain = append(plain, E(e))
+				plain = append(plain, e)
 			}
 		}
 	})

@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/clock"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 )
@@ -100,7 +101,7 @@ func (h *Handlers) Take() Record {
 	return told
 }
 
-func (h *Handlers) effects(_ []*shard.Shard, effects []shard.Effect) {
+func (h *Handlers) effects(_ []*shard.Shard, effects []effect.Effect) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, e := range effects {

@@ -60,12 +60,6 @@ func decodeHeader(r wal.Record) (h header, d decoder, err error) {
 	return h, d, err
 }
 
-// An Effect is one command of a unit: Args, which are borrowed, in the numbered Database.
-type Effect struct {
-	Database int
-	Args     [][]byte
-}
-
 // place is where a unit of several shards is in the log of one.
 type place struct {
 	log int
@@ -95,12 +89,12 @@ func (d *decoder) number(max uint64) int {
 }
 
 // effects reads the rest of the payload as the effects of a unit, which are valid until into is used again.
-func (d *decoder) effects(into *effect.Decoder) ([]Effect, error) {
+func (d *decoder) effects(into *effect.Decoder) ([]effect.Effect, error) {
 	effects, ok := into.Unit(d.p)
 	if d.bad || !ok {
 		return nil, errFormat
 	}
-	return effect.As[Effect](effects), nil
+	return effects, nil
 }
 
 // shared reads what stands before the effects of a unit of several shards.

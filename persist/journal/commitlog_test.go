@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
@@ -120,7 +121,7 @@ func TestWhatIsNotCopied(t *testing.T) {
 	defer j.Close()
 	long := make([]byte, copyMax)
 	for s := range 2 {
-		j.RecordUnit([]int{s}, []Effect{{Args: [][]byte{long}}})
+		j.RecordUnit([]int{s}, []effect.Effect{{Args: [][]byte{long}}})
 	}
 	if _, err := j.Commit(true); err != nil {
 		t.Fatal(err)

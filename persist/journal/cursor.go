@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"hyperkv/internal/effect"
 )
 
 // A Cursor is the position of a running replay. A checkpoint can store that position with the dataset, and a later replay
@@ -51,7 +53,7 @@ func (p *Position) clone() *Position {
 // A CursorPlayer is a Player that can follow a Cursor.
 type CursorPlayer interface {
 	// PlayStep takes the place of Play in a replay with a Cursor. The player calls step.Apply once, at the latest in Finish.
-	PlayStep(effects []Effect, shared bool, step Step) error
+	PlayStep(effects []effect.Effect, shared bool, step Step) error
 }
 
 // A Step advances a Cursor over one unit, or over one part of a split unit. The zero Step has no Cursor.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk/frail"
 )
 
@@ -18,13 +19,13 @@ type stepPlayer struct {
 	pending func() error
 }
 
-func (p *stepPlayer) PlayStep(effects []Effect, shared bool, step Step) error {
+func (p *stepPlayer) PlayStep(effects []effect.Effect, shared bool, step Step) error {
 	if err := p.Finish(); err != nil {
 		return err
 	}
-	var kept []Effect
+	var kept []effect.Effect
 	for _, e := range effects {
-		kept = append(kept, Effect{Database: e.Database, Args: [][]byte{slices.Clone(e.Args[0]), slices.Clone(e.Args[1]), slices.Clone(e.Args[2])}})
+		kept = append(kept, effect.Effect{Database: e.Database, Args: [][]byte{slices.Clone(e.Args[0]), slices.Clone(e.Args[1]), slices.Clone(e.Args[2])}})
 	}
 	if p.pending = func() error { return step.Apply(func() error { return p.Play(kept, shared) }) }; shared {
 		return p.Finish()

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
 )
@@ -69,7 +70,7 @@ func TestCutBeforeTheLinksInMemory(t *testing.T) {
 	part := func(shards ...int) {
 		var parts []Part
 		for _, s := range shards {
-			parts = append(parts, Part{Shard: s, Effects: []Effect{{Args: [][]byte{{'x'}}}}})
+			parts = append(parts, Part{Shard: s, Effects: []effect.Effect{{Args: [][]byte{{'x'}}}}})
 		}
 		j.RecordSplit(parts)
 	}

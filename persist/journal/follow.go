@@ -152,7 +152,7 @@ func (b *Rebuilder) Close() { b.j.abandon() }
 type UnitReader struct{ space effect.Decoder }
 
 // Effects returns the effects of a record, which are valid until the next call.
-func (u *UnitReader) Effects(raw wal.Raw) (effects []Effect, err error) {
+func (u *UnitReader) Effects(raw wal.Raw) (effects []effect.Effect, err error) {
 	err = wal.Records(raw, func(r wal.Record) (err error) {
 		d := decoder{p: r.Payload}
 		switch {

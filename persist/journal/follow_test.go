@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -17,7 +18,7 @@ import (
 // counter counts the units that are played.
 type counter struct{ units atomic.Int64 }
 
-func (c *counter) Play([]Effect, bool) error { c.units.Add(1); return nil }
+func (c *counter) Play([]effect.Effect, bool) error { c.units.Add(1); return nil }
 
 func (c *counter) options(dir string) Options {
 	return Options{Disk: disk.OS{}, Dir: dir, Shards: 2, SegmentBytes: 4 << 10, Player: func(int, int, bool) Player { return c }}

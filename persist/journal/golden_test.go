@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -12,22 +13,22 @@ import (
 // Segments outlive the version that wrote them, so the bytes of each kind of record are fixed.
 func TestGoldenRecords(t *testing.T) {
 	long := strings.Repeat("v", 130)
-	set := Effect{Database: 0, Args: [][]byte{[]byte("SET"), []byte("k"), []byte(long)}}
-	ledger := Effect{Database: 1 << 16, Args: [][]byte{[]byte("DEL"), {}, {0, 0xff}}}
+	set := effect.Effect{Database: 0, Args: [][]byte{[]byte("SET"), []byte("k"), []byte(long)}}
+	ledger := effect.Effect{Database: 1 << 16, Args: [][]byte{[]byte("DEL"), {}, {0, 0xff}}}
 	o := options(disk.OS{}, 2, &world{})
 	o.Dir, o.Staging = t.TempDir(), StagingOff
 	j, _, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	record := func(shards []int, effects ...Effect) {
+	record := func(shards []int, effects ...effect.Effect) {
 		j.RecordUnit(shards, effects)
 	}
 	record([]int{0}, set, ledger)
 	record([]int{1})
 	record([]int{0, 1}, ledger, set)
-	j.RecordSplit([]Part{{Shard: 1, Effects: []Effect{ledger}}})
-	j.RecordSplit([]Part{{Shard: 0, Effects: []Effect{set}}, {Shard: 1, Effects: []Effect{ledger, ledger}}})
+	j.RecordSplit([]Part{{Shard: 1, Effects: []effect.Effect{ledger}}})
+	j.RecordSplit([]Part{{Shard: 0, Effects: []effect.Effect{set}}, {Shard: 1, Effects: []effect.Effect{ledger, ledger}}})
 	generation := j.meta.Load().last()
 	if err := j.Close(); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/cpu"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/wal"
 )
@@ -94,7 +95,7 @@ type Finisher interface {
 type Player interface {
 	// Play repeats a unit, or the player's part of a split unit. shared says that the effects concern
 	// several shards, and not only the player's. The effects are borrowed.
-	Play(effects []Effect, shared bool) error
+	Play(effects []effect.Effect, shared bool) error
 }
 
 // A Journal is the logs of all shards. The methods that record belong to the holders of the turns of the

@@ -37,7 +37,7 @@ func (w *world) player(log, _ int, _ bool) Player { return &worldPlayer{w, log} 
 
 // A unit of these tests has one effect for each of its shards, with its number, the
 // shard and how many shards there are.
-func (p *worldPlayer) Play(effects []Effect, shared bool) error {
+func (p *worldPlayer) Play(effects []effect.Effect, shared bool) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	for _, e := range effects {
@@ -56,13 +56,13 @@ func text(number uint64) string { return strings.Repeat("x", int(number*number%3
 
 // record records a unit on some shards: a joint unit, or a shared one in a generation of an older version.
 func record(j *Journal, number uint64, shards []int) {
-	effect := func(i int) (int, [][]byte) { return effectOf(number, shards[i], len(shards)) }
+	at := func(i int) (int, [][]byte) { return effectOf(number, shards[i], len(shards)) }
 	if len(shards) > 1 && !j.meta.Load().last().Linked {
-		recordShared(j, number, shards, effect)
+		recordShared(j, number, shards, at)
 	} else {
-		effects := make([]Effect, len(shards))
+		effects := make([]effect.Effect, len(shards))
 		for i := range effects {
-			effects[i].Database, effects[i].Args = effect(i)
+			effects[i].Database, effects[i].Args = at(i)
 		}
 		j.RecordUnit(shards, effects)
 	}
@@ -81,7 +81,7 @@ func recordEither(j *Journal, number uint64, shards []int, split bool) {
 	var parts []Part
 	for _, s := range shards {
 		database, args := effectOf(number, s, 1)
-		parts = append(parts, Part{Shard: s, Effects: []Effect{{Database: database, Args: args}}})
+		parts = append(parts, Part{Shard: s, Effects: []effect.Effect{{Database: database, Args: args}}})
 	}
 	j.RecordSplit(parts)
 }

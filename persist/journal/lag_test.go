@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/disk/frail"
 )
@@ -16,10 +17,12 @@ func TestLagging(t *testing.T) {
 			j.SetPolicy(EverySecond)
 			j.syncDeadline.Store(0)
 		},
-		"memory": func(j *Journal) { j.RecordUnit([]int{0}, []Effect{{Args: [][]byte{make([]byte, unwrittenBytesMax)}}}) },
+		"memory": func(j *Journal) {
+			j.RecordUnit([]int{0}, []effect.Effect{{Args: [][]byte{make([]byte, unwrittenBytesMax)}}})
+		},
 		"open files": func(j *Journal) {
 			for range 4 + unsyncedSegmentsExtra {
-				j.RecordUnit([]int{0}, []Effect{{Args: [][]byte{make([]byte, 4000)}}})
+				j.RecordUnit([]int{0}, []effect.Effect{{Args: [][]byte{make([]byte, 4000)}}})
 			}
 			must(t, j.write())
 		},

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 )
 
@@ -16,7 +17,7 @@ type overlapWatcher struct {
 	units, playing, playingMost int
 }
 
-func (w *overlapWatcher) Play(effects []Effect, _ bool) error {
+func (w *overlapWatcher) Play(effects []effect.Effect, _ bool) error {
 	w.mu.Lock()
 	w.units, w.playing = w.units+1, w.playing+1
 	w.playingMost = max(w.playingMost, w.playing)
@@ -43,7 +44,7 @@ func replayLongRecords(t *testing.T, others func(log, round int) []int) *overlap
 	for round := range longRecordRounds {
 		for log := range longRecordLogs {
 			text := bytes.Repeat([]byte{byte(round*longRecordLogs + log)}, longRecordBytes)
-			j.RecordUnit(append([]int{log}, others(log, round)...), []Effect{{Args: [][]byte{text}}})
+			j.RecordUnit(append([]int{log}, others(log, round)...), []effect.Effect{{Args: [][]byte{text}}})
 		}
 	}
 	must(t, j.Close())

@@ -15,10 +15,10 @@ const unitBytesMax = 1 << 30
 // Commit for when they are safe. What is longer than unitBytesMax becomes several units.
 //
 // With several shards it writes a joint unit: the first log gets the effects, and each other log a marker.
-func (j *Journal) RecordUnit(shards []int, effects []Effect) {
+func (j *Journal) RecordUnit(shards []int, effects []effect.Effect) {
 	from := 0
 	for size, i := 0, 0; i < len(effects) && len(effects) > 1; i++ {
-		if size += effect.Effect(effects[i]).ArgBytes(); size > unitBytesMax && i > from {
+		if size += effects[i].ArgBytes(); size > unitBytesMax && i > from {
 			j.record(shards, effects[from:i])
 			from, size = i, 0
 		}
@@ -27,12 +27,12 @@ func (j *Journal) RecordUnit(shards []int, effects []Effect) {
 }
 
 // record writes effects as one unit.
-func (j *Journal) record(shards []int, effects []Effect) {
+func (j *Journal) record(shards []int, effects []effect.Effect) {
 	size := effect.UnitBytes(effects)
 	if size > wal.PayloadMax-headerBytesMax {
 		// What cannot be written must not be acknowledged, nor anything behind it.
 		_ = j.fail(fmt.Errorf("%w: an effect of %d bytes", wal.ErrBroken, size))
-		effects, size = nil, effect.UnitBytes[Effect](nil)
+		effects, size = nil, effect.UnitBytes(nil)
 	}
 	encode := func(p []byte) []byte { return effect.AppendUnit(p, effects) }
 	if len(shards) == 1 {
@@ -57,7 +57,7 @@ func (j *Journal) record(shards []int, effects []Effect) {
 // A Part is what one shard has done of a split unit.
 type Part struct {
 	Shard   int
-	Effects []Effect
+	Effects []effect.Effect
 	size    int // of the encoded effects; RecordSplit sets it
 }
 

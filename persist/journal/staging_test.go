@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
@@ -134,7 +135,7 @@ func TestSystemCallsDoNotGrowWithShards(t *testing.T) {
 				syncs.Store(0)
 				for range count {
 					for range 16 {
-						j.RecordUnit([]int{r.IntN(shards)}, []Effect{{Args: [][]byte{make([]byte, 80)}}})
+						j.RecordUnit([]int{r.IntN(shards)}, []effect.Effect{{Args: [][]byte{make([]byte, 80)}}})
 					}
 					if _, err := j.Commit(true); err != nil {
 						t.Fatal(err)

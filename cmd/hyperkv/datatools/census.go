@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/engine/durable"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/progress"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -64,7 +65,7 @@ type logCensus struct {
 	words          atomic.Uint64 // without a flush, an effect removes no more keys than it has words
 }
 
-func (l *logCensus) Play(effects []journal.Effect, _ bool) error {
+func (l *logCensus) Play(effects []effect.Effect, _ bool) error {
 	for _, e := range effects {
 		l.words.Add(uint64(len(e.Args)))
 		if MayCreateKey(e) {
@@ -77,11 +78,11 @@ func (l *logCensus) Play(effects []journal.Effect, _ bool) error {
 }
 
 // MayCreateKey reports whether an effect may put a key into a dataset that has none.
-func MayCreateKey(e journal.Effect) bool {
+func MayCreateKey(e effect.Effect) bool {
 	return e.Database < shard.LedgerFirst && !isNamed(e, "FLUSHALL", "FLUSHDB", "SWAPDB", "DEL", "UNLINK", "FUNCTION", "SCRIPT",
 		"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL", "FT.SYNUPDATE", "FT.DICTADD", "FT.DICTDEL")
 }
 
-func isNamed(e journal.Effect, names ...string) bool {
+func isNamed(e effect.Effect, names ...string) bool {
 	return len(e.Args) > 0 && slices.ContainsFunc(names, func(name string) bool { return bytes.EqualFold(e.Args[0], []byte(name)) })
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/quantity"
 	"hyperkv/persist/datadir"
@@ -137,4 +138,4 @@ func (c *checker) journalOptions() journal.Options {
 // idlePlayer is a journal.Player that does nothing: the journal counts.
 type idlePlayer struct{}
 
-func (idlePlayer) Play([]journal.Effect, bool) error { return nil }
+func (idlePlayer) Play([]effect.Effect, bool) error { return nil }

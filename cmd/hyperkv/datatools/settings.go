@@ -6,8 +6,8 @@ import (
 	"strings"
 	"sync"
 
+	"hyperkv/internal/effect"
 	"hyperkv/internal/shell"
-	"hyperkv/persist/journal"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -67,7 +67,7 @@ func (c *databaseCounter) need(databases int) {
 }
 
 // Play implements journal.Player.
-func (c *databaseCounter) Play(effects []journal.Effect, _ bool) error {
+func (c *databaseCounter) Play(effects []effect.Effect, _ bool) error {
 	needed := 0
 	for _, effect := range effects {
 		needed = max(needed, shard.DatabasesFor(effect.Database))

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"hyperkv/cluster/replication"
-	"hyperkv/engine"
 	"hyperkv/engine/replicated"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
@@ -28,7 +28,7 @@ type clusterHost struct {
 	// Owned by the link to the primary, while there is one.
 	primary   string
 	intake    *replicated.Intake // nil before the first snapshot
-	collected []engine.Change
+	collected []effect.Effect
 }
 
 var (
@@ -118,9 +118,9 @@ func (h *clusterHost) Load(ctx context.Context, file io.Reader, _ int64) error {
 }
 
 // Apply implements replication.Host. The bytes of the arguments last until Deliver.
-func (h *clusterHost) Apply(unit []replication.Effect, settled func()) error {
-	for _, effect := range unit {
-		h.collected = append(h.collected, engine.Change{Database: effect.Database, Args: slices.Clone(effect.Args)})
+func (h *clusterHost) Apply(unit []effect.Effect, settled func()) error {
+	for _, e := range unit {
+		h.collected = append(h.collected, effect.Effect{Database: e.Database, Args: slices.Clone(e.Args)})
 	}
 	settled()
 	return nil

@@ -48,13 +48,13 @@ func (h replicationHost) Record(on bool) {
 }
 
 // recordEffects implements shard.EffectSink.
-func (r *replicator) recordEffects(shards []*shard.Shard, effects []shard.Effect) {
+func (r *replicator) recordEffects(shards []*shard.Shard, effects []effect.Effect) {
 	var few [16]int
 	numbers := few[:0]
 	for _, s := range shards {
 		numbers = append(numbers, s.Index)
 	}
-	r.node.Feed().RecordOn(numbers, effect.As[replication.Effect](effects))
+	r.node.Feed().RecordOn(numbers, effects)
 }
 
 // Undivided implements replication.Host.
@@ -131,13 +131,13 @@ func (h replicationHost) Load(ctx context.Context, file io.Reader, bytes int64) 
 }
 
 // Apply implements replication.Host.
-func (h replicationHost) Apply(unit []replication.Effect, settled func()) error {
-	return h.r.applier.Apply(effect.As[engine.Change](unit), settled)
+func (h replicationHost) Apply(unit []effect.Effect, settled func()) error {
+	return h.r.applier.Apply(unit, settled)
 }
 
 // ApplyBatch implements replication.BatchApplier.
-func (h replicationHost) ApplyBatch(effects []replication.Effect, ends []int, progress replication.Progress) {
-	h.r.applier.ApplyBatch(effect.As[engine.Change](effects), ends, progress)
+func (h replicationHost) ApplyBatch(effects []effect.Effect, ends []int, progress replication.Progress) {
+	h.r.applier.ApplyBatch(effects, ends, progress)
 }
 
 // Commit implements replication.Host.

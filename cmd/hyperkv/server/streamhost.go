@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"hyperkv/cluster/replication"
-	"hyperkv/engine"
 	"hyperkv/engine/replicated"
 	"hyperkv/internal/effect"
 )
@@ -106,8 +105,8 @@ func (h *streamHost) Record(on bool) {
 }
 
 // Add implements replicated.StreamSink.
-func (h *streamHost) Add(effects []engine.Change, cursor string) {
-	h.node.RecordWithCursor(effect.As[replication.Effect](effects), cursor)
+func (h *streamHost) Add(effects []effect.Effect, cursor string) {
+	h.node.RecordWithCursor(effects, cursor)
 }
 
 // Mark implements replicated.StreamSink.
@@ -143,7 +142,7 @@ func (*streamHost) Pause(bool)                                {}
 
 // These are for following a primary, which clusterHost does.
 func (*streamHost) Load(context.Context, io.Reader, int64) error { return errors.ErrUnsupported }
-func (*streamHost) Apply([]replication.Effect, func()) error     { return errors.ErrUnsupported }
+func (*streamHost) Apply([]effect.Effect, func()) error          { return errors.ErrUnsupported }
 func (*streamHost) Commit()                                      {}
 func (*streamHost) Kept() (logged, synced bool)                  { return false, false }
 func (*streamHost) Sync() bool                                   { return false }

@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/config"
+	"hyperkv/internal/effect"
 )
 
 func TestReplicaAppliesTheStreamOfARedis(t *testing.T) {
@@ -26,7 +27,7 @@ func TestReplicaAppliesTheStreamOfARedis(t *testing.T) {
 	f := func(command, want string) {
 		t.Helper()
 		for _, prefix := range []string{"_", ""} { // Redis 8, and then Redis Stack repeats it
-			if err := applier.Apply([]engine.Change{{Args: bytes.Fields([]byte(prefix + command))}}, func() {}); err != nil {
+			if err := applier.Apply([]effect.Effect{{Args: bytes.Fields([]byte(prefix + command))}}, func() {}); err != nil {
 				t.Fatalf("%s%s: %v", prefix, command, err)
 			}
 			got := ""

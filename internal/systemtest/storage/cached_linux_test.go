@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/backend"
 )
@@ -111,7 +111,7 @@ func TestCachedReadCountsOnlyWhileTheKeyHasThatValue(t *testing.T) {
 			args = append(args, []byte(word))
 		}
 		disk.after.Store(new(func() {
-			if err := errors.Join(e.NewApplier().Apply([]engine.Change{{Args: args}}, func() {}), e.Storage().DemoteAll()); err != nil {
+			if err := errors.Join(e.NewApplier().Apply([]effect.Effect{{Args: args}}, func() {}), e.Storage().DemoteAll()); err != nil {
 				t.Error(err)
 			}
 		}))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"hyperkv/engine"
+	"hyperkv/internal/effect"
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/datadir"
 )
@@ -94,10 +95,10 @@ func TestBatchOfReplicaStaysWithinLimit(t *testing.T) {
 	t.Parallel()
 	_, name := pretend()
 	e := start(t, name, "data_dir="+quickDir(t), withinSmallLimit).server.Engine()
-	var changes []engine.Change
+	var changes []effect.Effect
 	var ends []int
 	for i := range 300 {
-		changes = append(changes, engine.Change{Args: bytes.Fields(fmt.Append(nil, "SETRANGE k", i, " 160000 end"))})
+		changes = append(changes, effect.Effect{Args: bytes.Fields(fmt.Append(nil, "SETRANGE k", i, " 160000 end"))})
 		ends = append(ends, len(changes))
 	}
 	peak := &peakOfBatch{t: t, engine: e}
