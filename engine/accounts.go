@@ -27,7 +27,7 @@ type Accounts struct {
 	saving sync.Mutex
 	// warned says that warnOfPeerPorts has.
 	warned     atomic.Bool
-	restricted *restrictedUsers
+	restricted restrictedUsers
 }
 
 // newAccounts makes the users that the configuration names.
@@ -45,7 +45,7 @@ func newAccounts(e *Engine) (*Accounts, error) {
 		commands[i].ForbiddenBy = c.disownedCategories()
 	}
 	a := &Accounts{
-		engine: e, catalogue: users.NewCatalogue(commands), restricted: new(restrictedUsers),
+		engine: e, catalogue: users.NewCatalogue(commands),
 		allChannels: p.Int64("acl-pubsub-default"), file: p.String("aclfile"),
 	}
 	a.Accounts = users.NewAccounts(a.Rules())

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"hyperkv/cmd/hyperkv/archiving"
-	"hyperkv/internal/shell"
 	"hyperkv/persist/archive"
 	"hyperkv/persist/archive/s3"
 )
@@ -46,10 +45,10 @@ func isArchive(place string) bool {
 
 // with calls do for the archive in a place, shows its progress, and ends its context at a signal.
 func (f *archiveFlags) with(cmd *cobra.Command, place string, do func(context.Context, *archiving.Place) error) (err error) {
-	p := &archiving.Place{Store: archive.Folder(place), Flags: shell.More(givenFlags(cmd.Flags(), "encryption-key-file")...)}
+	p := &archiving.Place{Store: archive.Folder(place), Flags: givenFlags(cmd.Flags(), "encryption-key-file")}
 	switch {
 	case strings.HasPrefix(place, s3.Scheme):
-		p.Flags += shell.More(givenFlags(cmd.Flags(), "s3-endpoint", "s3-region", "s3-access-key", "s3-secret-key-file", "s3-profile", "s3-instance-role", "cacert", "cacertdir")...)
+		p.Flags = append(p.Flags, givenFlags(cmd.Flags(), "s3-endpoint", "s3-region", "s3-access-key", "s3-secret-key-file", "s3-profile", "s3-instance-role", "cacert", "cacertdir")...)
 		p.Store, err = s3.Open(place, f.bucket)
 	case place == "" || strings.Contains(place, "://"):
 		err = errors.New("an archive is a directory or s3://BUCKET/PREFIX; the address of a server goes into --s3-endpoint")

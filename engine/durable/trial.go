@@ -18,8 +18,8 @@ type Trial struct {
 	// Rejected counts the other effects that do not fit the dataset. A start is refused at the first, FirstRejection.
 	Rejected       uint64
 	FirstRejection error
-	// Loss is what Salvage would give up. It is nil without AllowSalvage.
-	Loss *engine.Loss
+	// Loss is what Salvage would give up. It is empty without AllowSalvage.
+	Loss engine.Loss
 }
 
 // TrialReplay is Play, but goes on behind effects that the dataset rejects, and counts them.
@@ -34,7 +34,7 @@ func (d *Data) TrialReplay(ctx context.Context) (t Trial, err error) {
 	}
 	_, found, err := d.play(ctx, storage.OpenToRead)
 	if t.Skipped = found.Skipped; err == nil && d.salvage != nil {
-		t.Loss = new(d.salvage.Finish())
+		t.Loss = d.salvage.Finish()
 	}
 	return t, err
 }

@@ -72,7 +72,7 @@ func (c *Claim) Unguarded() error {
 	if c.lock == nil {
 		return nil
 	}
-	for l := c.lock; l != nil; l = l.next {
+	for _, l := range c.lock.withFolders() {
 		if l.Unguarded != nil && (l == c.lock || OnOwnVolume(l.file.Name())) { // LOCK guards the directory's own folders
 			return fmt.Errorf("%s: %w", l.file.Name(), l.Unguarded)
 		}
@@ -93,7 +93,7 @@ func (c *Claim) Holds(name string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	path := filepath.Join(c.dir, name)
-	for l := c.lock; l != nil; l = l.next {
+	for _, l := range c.lock.withFolders() {
 		if l.file.Name() != path {
 			continue
 		}

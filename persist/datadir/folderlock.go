@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // guardedFolders hold files that a server removes. Each may be a link or a mount point that a second data directory
@@ -20,12 +21,8 @@ func (l *Lock) guardFolders(dir string) error {
 			continue
 		}
 		same := func(other os.FileInfo, err error) bool { return err == nil && os.SameFile(info, other) }
-		locked := false
-		for held := l.next; held != nil && !locked; held = held.next {
-			locked = same(held.file.Stat())
-		}
 		// Several links may lead to one folder, and LMDB locks the folder of the backend in the same way.
-		if locked || same(os.Stat(filepath.Join(dir, Backend))) {
+		if slices.ContainsFunc(l.folders, func(held *Lock) bool { return same(held.file.Stat()) }) || same(os.Stat(filepath.Join(dir, Backend))) {
 			continue
 		}
 		f, err := os.Open(path)
@@ -36,7 +33,7 @@ func (l *Lock) guardFolders(dir string) error {
 		if err != nil {
 			return err
 		}
-		held.next, l.next = l.next, held
+		l.folders = append(l.folders, held)
 	}
 	return nil
 }
@@ -56,4 +53,12 @@ func folderInUse(folder string, by *Holder) error {
 		folder += ", which is " + real
 	}
 	return fmt.Errorf("%s: another process uses it (%s), and two servers cannot share a folder", folder, by)
+}
+
+// withFolders returns the lock, and then those of its guarded folders. It accepts a nil lock.
+func (l *Lock) withFolders() []*Lock {
+	if l == nil {
+		return nil
+	}
+	return append([]*Lock{l}, l.folders...)
 }

@@ -51,9 +51,9 @@ func (h *Holder) String() string {
 // A Lock keeps other processes from using a data directory until it is released, or this
 // process ends.
 type Lock struct {
-	file *os.File
-	next *Lock // begins the list of the locked folders: see guardFolders
-	said bool  // the last Say has removed what the file said before
+	file    *os.File
+	folders []*Lock // see guardFolders
+	said    bool    // the last Say has removed what the file said before
 	// Unguarded is why the file system has no locks, nil as a rule: then only a process that is
 	// seen to use the directory, on this machine, keeps others out.
 	Unguarded error
@@ -153,8 +153,8 @@ func (l *Lock) Say(h Holder) error {
 
 // Release lets others take the directory.
 func (l *Lock) Release() {
-	if l.next != nil {
-		l.next.Release()
+	for _, folder := range l.folders {
+		folder.Release()
 	}
 	if l.file != nil {
 		unlock(l.file) // closing alone would leave the lock with a child process that is just being started

@@ -130,9 +130,9 @@ func (s *StreamView) scanReferences(t *StreamTrim, before StreamID) {
 				}
 			}
 			if t.dangling == nil {
-				t.dangling = &map[StreamID]bool{}
+				t.dangling = map[StreamID]bool{}
 			}
-			(*t.dangling)[id] = true
+			t.dangling[id] = true
 		}
 	}
 }
@@ -163,10 +163,7 @@ func (s *StreamView) pinUnreferenced(t *StreamTrim) {
 		case going > 0 || ends || c.Leaf() == last.Leaf():
 			s.pin(&c, LeafNeeded)
 		case isAbsent(c.Leaf()):
-			if t.pendingBlocks == nil {
-				t.pendingBlocks = new([]StreamID)
-			}
-			*t.pendingBlocks = append(*t.pendingBlocks, c.Key().streamID())
+			t.pendingBlocks = append(t.pendingBlocks, c.Key().streamID())
 		}
 		if !c.Next() {
 			return

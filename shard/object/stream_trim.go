@@ -23,20 +23,16 @@ type StreamTrim struct {
 	// writesBack says that the trim changes more blocks than PinTrim has pinned; see writeback.go.
 	writesBack bool
 	// pendingBlocks are the first IDs, in order, of the absent blocks that PinTrim has found all pending, and has not pinned.
-	// It is nil for none, and a pointer because programs may compare a StreamTrim.
-	pendingBlocks *[]StreamID
+	pendingBlocks []StreamID
 	// With DeleteReferences, PinTrim has scanned the absent blocks before scannedUntil. dangling are the IDs in their ranges that are
 	// pending without an entry, or nil.
 	scannedUntil StreamID
-	dangling     *map[StreamID]bool
+	dangling     map[StreamID]bool
 }
 
 // passesUnread reports whether a block is among the pendingBlocks.
 func (t *StreamTrim) passesUnread(first StreamID) bool {
-	if t.pendingBlocks == nil {
-		return false
-	}
-	_, found := slices.BinarySearchFunc(*t.pendingBlocks, first, func(a, b StreamID) int {
+	_, found := slices.BinarySearchFunc(t.pendingBlocks, first, func(a, b StreamID) int {
 		return cmp.Or(cmp.Compare(a.Ms, b.Ms), cmp.Compare(a.Seq, b.Seq))
 	})
 	return found
@@ -256,7 +252,7 @@ func (s *StreamView) pendingIn(from, before StreamID) (ids []StreamID) {
 func (s *StreamView) dropUnread(t *StreamTrim, c *Cursor, next StreamID) {
 	first := c.Key().streamID()
 	for _, id := range s.pendingIn(first, next) {
-		if t.dangling == nil || !(*t.dangling)[id] {
+		if !t.dangling[id] {
 			s.Unreference(id)
 		}
 	}

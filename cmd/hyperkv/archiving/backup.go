@@ -28,13 +28,13 @@ type Place struct {
 	Key   *archive.Key
 	Out   io.Writer
 	Meter *progress.Meter
-	// Flags reach and decrypt the archive, and are written by shell.More. The commands that messages suggest repeat them.
-	Flags string
+	// Flags reach and decrypt the archive. The commands that messages suggest repeat them.
+	Flags []string
 }
 
 // command returns the line that runs a subcommand of "hyperkv backup" on the archive.
 func (p *Place) command(subcommand string, flags ...string) string {
-	return shell.Join(slices.Concat([]string{"hyperkv", "backup", subcommand, shell.Path(p.Store.String())}, flags)...) + p.Flags
+	return shell.Join(slices.Concat([]string{"hyperkv", "backup", subcommand, shell.Path(p.Store.String())}, flags, p.Flags)...)
 }
 
 func (p *Place) say(format string, args ...any) { fmt.Fprintf(p.Out, format+"\n", args...) }

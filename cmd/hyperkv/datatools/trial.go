@@ -39,8 +39,8 @@ func (c *checker) tryReplay(start *expectedStart) {
 			c.say("%s had lost records on which later writes depend, such as %v: that was noted in %s", o.Dir, trial.FirstRejection, journal.MetaName)
 		}
 	}
-	if start.err == nil && trial.Loss != nil && trial.Loss.Needed {
-		c.salvage(start, *trial.Loss)
+	if start.err == nil && trial.Loss.Needed {
+		c.salvage(start, trial.Loss)
 	}
 }
 
