@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
-	"hyperkv/engine/internal/clusternode"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -27,9 +27,8 @@ type Cluster interface {
 	Proxy(ctx context.Context, job *Job) error
 	// Token is what other nodes show when they send such commands here.
 	Token() string
-	// Sharing is nil, and fails, as Leader does for the meta group. Unless the Cluster runs SharedChanges itself, the result
-	// vouches that the cluster has the node's settings, users and libraries.
-	Sharing() (Guarantor, error)
+	// Sharing reports whether the meta group has a leader, which Share needs. It fails as Leader does.
+	Sharing() (hasLeader bool, err error)
 	// Publish delivers a message on the other nodes.
 	Publish(kind ChannelKind, channel, message []byte)
 	// WhenTaken calls f once the group has taken what a shard has done so far, and never if it does not. The
@@ -44,6 +43,52 @@ type Cluster interface {
 	Admit()
 	// ShiftClock sets the node's clock off that of the machine, for tests.
 	ShiftClock(time.Duration)
+
+	// ClientCard has the addresses that a node announces to clients, where they differ from those for other nodes.
+	ClientCard(id string) topology.ClientCard
+	// TopologyEpoch costs far less than a Status.
+	TopologyEpoch() uint64
+	SharedScripts() SharedScripts
+	// StartProxy runs a job without a goroutine of the job's own. It does not block.
+	StartProxy(ctx context.Context, job *Job, done func(error))
+	// Share does not block, and calls done once, on any goroutine. After a resp.Error the cluster is unchanged, and after any
+	// other error nobody knows.
+	Share(change *SharedChange, done func(error))
+
+	// HasMajority reports whether this node leads the group, and a majority has just answered it.
+	HasMajority(group int) bool
+	ElectionTimeout() time.Duration
+	// FindSentinelClient tells, on another goroutine, whether a host uses the Sentinel port of any node.
+	FindSentinelClient(host netip.Addr, tell func(found bool))
+
+	// PublishCounted is Publish, and tells, on another goroutine, how many receivers the message has had on some nodes.
+	// CountSubscribers likewise tells the sums of these nodes by channel: an empty map if the query's host has a cluster client.
+	// Both leave out a node that is silent for an election timeout.
+	PublishCounted(kind ChannelKind, channel, message []byte, nodes []string, tell func(receivers int))
+	CountSubscribers(q SubscriberQuery, nodes []string, tell func(counts map[string]int))
+	// NoteClusterClient remembers that a client on a host has acted as a client of Redis Cluster.
+	NoteClusterClient(host netip.Addr)
+
+	// Gather has an errand of search run on all slots, and returns one answer for each node that has taken part. An error is a reply.
+	Gather(ctx context.Context, reading Reading, errand []byte) (answers [][]byte, err error)
+	// AskNode has one node run an errand of search that needs no shard.
+	AskNode(ctx context.Context, id string, errand []byte) (answer []byte, err error)
+
+	// FreshStatus asks all nodes how they are now.
+	FreshStatus(context.Context) *topology.Status
+	// SlotBytes has the leader of a group measure the keys of some of the group's slots.
+	// A leader of an older version cannot: the error is errors.ErrUnsupported then.
+	SlotBytes(ctx context.Context, group int, slots slot.Range) (int64, error)
+	// Recover plans how the cluster goes on after the loss of a majority, or begins to.
+	Recover(context.Context, topology.RecoveryRequest) (*topology.RecoveryPlan, error)
+}
+
+// A SubscriberQuery asks a node for the subscribers of some channels: those with the Names, or else those that match the Pattern.
+type SubscriberQuery struct {
+	Kind    ChannelKind `json:"kind"`
+	Names   [][]byte    `json:"names,omitempty"`
+	Pattern []byte      `json:"pattern,omitempty"`
+	Host    netip.Addr  `json:"host"` // of the client that asks
 }
 
 // clustering is the engine's part in a cluster. Safe for concurrent use.
@@ -114,15 +159,9 @@ func (e *Engine) explainToNode(command []byte, unknown error) error {
 	return resp.Error(fmt.Sprint("ERR this port is for clients: cluster_port is ", e.cluster.Status().Self.ClusterPort))
 }
 
-// A clusterNode is a Cluster with all that a real node offers.
-type clusterNode = clusternode.Node[Job, SharedChange, SharedScripts, ChannelKind]
-
 // Endpoint is where the client of the session is told to find a node.
 func (s *Session) Endpoint(n *topology.Node) (host string, port int) {
-	var forClients topology.ClientCard
-	if a, ok := s.engine.cluster.Cluster.(clusterNode); ok {
-		forClients = a.ClientCard(n.ID)
-	}
+	forClients := s.engine.cluster.ClientCard(n.ID)
 	switch s.engine.Params.String("cluster-preferred-endpoint-type") {
 	case "ip":
 		host = cmp.Or(forClients.Host(s.info.conn.RemoteAddr), n.Host)

@@ -21,23 +21,16 @@ type SharedScripts interface {
 	Flush()
 	// KillBusy is Engine.KillBusyScript on all other nodes.
 	KillBusy(function bool, answer func(error))
-}
-
-// A ScriptCache is what SharedScripts needs of Scripting. Safe for concurrent use.
-type ScriptCache interface {
-	Scripting
-	// Load keeps a script as SCRIPT LOAD does. It may take long, unless the script is in the cache.
-	Load(source string) error
-	// Flush removes all scripts but those that keep names by their SHA1.
-	Flush(keep func(sha string) bool)
+	// KillBusyOf is Engine.KillBusyScriptOf on all other nodes.
+	KillBusyOf(user string, function bool, answer func(error))
 }
 
 // SharedScripts is nil on a single server.
 func (e *Engine) SharedScripts() SharedScripts {
-	if sharer, shares := e.Cluster().(clusterNode); shares {
-		return sharer.SharedScripts()
+	if e.cluster == nil {
+		return nil
 	}
-	return nil
+	return e.cluster.SharedScripts()
 }
 
 // changesScripts reports whether the command is SCRIPT LOAD or SCRIPT FLUSH.
@@ -54,9 +47,9 @@ func (cs *clusterSession) awaitsScripts(c *Command) bool {
 	return shared != nil && !cs.proxy.on && !shared.Known() && !cs.stalled()
 }
 
-// KillScriptFor is SCRIPT KILL for a client: KillBusyScript for any script that takes long. A client that does not follow MOVED sees the cluster as one server, so a script
-// that keeps another node BUSY comes before one that has only just begun on this node. A user who is
-// confined to some databases ends only its own.
+// KillScriptFor is SCRIPT KILL for a client: KillBusyScript for any script that takes long. A client that does not follow MOVED
+// sees the cluster as one server, so a script that keeps another node BUSY comes before one that has only just begun on this node.
+// A user who is confined to some databases ends only its own.
 func (e *Engine) KillScriptFor(s *Session, function bool, answer func(error)) {
 	var scope killScope
 	if account := s.Account(); account != nil && account.User().Confined() {
@@ -74,17 +67,9 @@ func (e *Engine) KillScriptFor(s *Session, function bool, answer func(error)) {
 			answer(err)
 		}
 	}
-	switch killer, knowsUsers := shared.(ownScriptKiller); {
-	case scope.onlyOf == nil:
+	if scope.onlyOf == nil {
 		shared.KillBusy(function, orHere)
-	case knowsUsers:
-		killer.KillBusyOf(scope.onlyOf.Name(), function, orHere)
-	default:
-		e.killScript(function, scope, answer)
+	} else {
+		shared.KillBusyOf(scope.onlyOf.Name(), function, orHere)
 	}
-}
-
-// An ownScriptKiller is a SharedScripts that can run Engine.KillBusyScriptOf on all other nodes.
-type ownScriptKiller interface {
-	KillBusyOf(user string, function bool, answer func(error))
 }

@@ -385,7 +385,7 @@ func (s *Session) Reading() *Reading { return &s.cluster.Reading }
 // SpeakCluster notes that the client of a cluster finds the leaders itself.
 func (s *Session) SpeakCluster() {
 	if s.cluster.mayFollowSentinel() {
-		s.engine.cluster.sentinel.raft.NoteClusterClient(s.cluster.host())
+		s.engine.cluster.NoteClusterClient(s.cluster.host())
 	}
 	s.cluster.clusterAware = true
 }

@@ -231,7 +231,7 @@ func New(o Options) (*Engine, error) {
 		seed = binary.LittleEndian.Uint64(id[:])
 	}
 	if o.Cluster != nil {
-		e.cluster = &clustering{Cluster: o.Cluster, proxy: e.Params.Int64("cluster_proxy"), freshness: o.ClusterFreshness, sentinel: newSentinelMode(o.Cluster, e.Params)}
+		e.cluster = &clustering{Cluster: o.Cluster, proxy: e.Params.Int64("cluster_proxy"), freshness: o.ClusterFreshness, sentinel: newSentinelMode(e.Params)}
 		if o.ClusterFreshness == nil {
 			e.cluster.freshness = func() topology.Freshness { return topology.Current }
 		}

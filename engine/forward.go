@@ -231,15 +231,10 @@ func (f *forwardBatch) start() {
 	}
 	s.memory.engage(&f.pending, room)
 	l.engine.Totals.HandedOn.Add(uint64(len(f.job.Errands)))
-	done := func(err error) {
+	l.engine.cluster.StartProxy(ctx, &f.job, func(err error) {
 		f.err = err
 		l.complete(&f.pending)
-	}
-	if starter, can := l.engine.cluster.Cluster.(clusterNode); can {
-		starter.StartProxy(ctx, &f.job, done)
-	} else {
-		go func() { done(l.engine.cluster.Proxy(ctx, &f.job)) }()
-	}
+	})
 }
 
 // finish takes in the replies of the leaders. On the loop.

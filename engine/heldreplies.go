@@ -23,23 +23,19 @@ type claim struct {
 	shared bool // it is for settings, users, libraries or scripts, and not for keys
 }
 
-// A waiterCounter is a Guarantor that fits its batches to the number of clients that wait.
-type waiterCounter interface{ NoteWaiter() }
-
 // heldKeepBytes is the largest buffer that a session keeps for its next replies.
 const heldKeepBytes = 4 << 10
 
 func (h *heldReplies) any() bool { return len(h.claims) > 0 }
 
-// claim has the next replies wait for all that has run so far.
-func (h *heldReplies) claim(by Guarantor, level ReadLevel, shared bool) {
+// claim has the next replies wait for all that has run so far. It reports whether the session begins to wait with that.
+func (h *heldReplies) claim(by Guarantor, level ReadLevel, shared bool) (isFirst bool) {
 	ticket := by.Ticket(level)
-	if _, kept := by.Outcome(ticket); !kept {
-		if counter, counts := by.(waiterCounter); counts && !h.any() {
-			counter.NoteWaiter()
-		}
-		h.claims = append(h.claims, claim{by, ticket, len(h.bytes), shared})
+	if _, kept := by.Outcome(ticket); kept {
+		return false
 	}
+	h.claims = append(h.claims, claim{by, ticket, len(h.bytes), shared})
+	return len(h.claims) == 1
 }
 
 // stillShares reports whether the session has changed settings, users, libraries or scripts that other nodes may not have yet.
@@ -51,8 +47,8 @@ func (cs *clusterSession) stillShares() bool {
 func (cs *clusterSession) claimEntered() {
 	seen := cs.engine.cluster.changes.Load()
 	for rest := uint64(cs.entered); rest != 0; rest &= rest - 1 {
-		if lead := cs.tenures[bits.TrailingZeros64(rest)].Lead; lead != nil {
-			cs.held.claim(lead, cs.Level, false)
+		if lead := cs.tenures[bits.TrailingZeros64(rest)].Lead; lead != nil && cs.held.claim(lead, cs.Level, false) {
+			lead.NoteWaiter()
 		}
 	}
 	if cs.sharing != nil {

@@ -162,8 +162,8 @@ func (e *Engine) admitLevel(level int) (electing bool, refusal error) {
 	if needed, err := e.needsRaise(level); !needed {
 		return false, err
 	}
-	guarantor, err := e.cluster.Sharing()
-	return guarantor == nil && err == nil, levelReply(err)
+	hasLeader, err := e.cluster.Sharing()
+	return !hasLeader && err == nil, levelReply(err)
 }
 
 // awaitLevel is step 1 for a client's command, which waits for the end of an election.

@@ -3,7 +3,6 @@ package engine
 import (
 	"net/netip"
 
-	"hyperkv/engine/internal/clusternode"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
@@ -96,7 +95,7 @@ func (cs *clusterSession) awaitsOnlyCounts() bool {
 // publishAndCount sends a message to the other nodes, and answers with the receivers here and on some of those nodes.
 func (c *Context) publishAndCount(kind ChannelKind, channel, message []byte, nodes []string, here int) {
 	finish := c.Session.cluster.replyLater()
-	c.Engine.cluster.sentinel.raft.PublishCounted(kind, channel, message, nodes, func(elsewhere int) {
+	c.Engine.cluster.PublishCounted(kind, channel, message, nodes, func(elsewhere int) {
 		finish(func(w *resp.Writer) { _ = w.Int(int64(here + elsewhere)) })
 	})
 }
@@ -113,9 +112,9 @@ func (c *Context) RemoteSubscribers(kind ChannelKind, names [][]byte, pattern []
 		return nil, true
 	}
 	again := &Context{Engine: c.Engine, Session: c.Session, Args: cloneArgs(c.Args), Command: c.Command}
-	query := clusternode.SubscriberQuery{Kind: uint8(kind), Names: cloneArgs(names), Pattern: append([]byte{}, pattern...), Host: c.Session.cluster.host()}
+	query := SubscriberQuery{Kind: kind, Names: cloneArgs(names), Pattern: append([]byte{}, pattern...), Host: c.Session.cluster.host()}
 	finish := c.Session.cluster.replyLater()
-	c.Engine.cluster.sentinel.raft.CountSubscribers(query, nodes, func(counts map[string]int) {
+	c.Engine.cluster.CountSubscribers(query, nodes, func(counts map[string]int) {
 		finish(func(w *resp.Writer) {
 			again.Reply, again.remoteSubscribers = w, counts
 			if err := again.Command.Session(again); err != nil {

@@ -87,15 +87,14 @@ type Replica interface {
 	// negative if it has not said so; Alive notes that it has said anything.
 	Acknowledged(position, durable int64)
 	Alive()
+	// SetDiverged notes whether an acknowledgement says DIVERGED, before Acknowledged.
+	SetDiverged(bool)
 	// Started says that bytes of the stream may have been sent: a reply would be taken
 	// for some of them.
 	Started() bool
 	// Gone tells that the connection is over.
 	Gone()
 }
-
-// A DivergingReplica is a Replica that is told whether an acknowledgement says DIVERGED, before Acknowledged.
-type DivergingReplica interface{ SetDiverged(bool) }
 
 // FailoverOptions are those of FAILOVER.
 type FailoverOptions struct {

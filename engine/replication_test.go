@@ -154,6 +154,7 @@ func (f *faucet) Next(n int) ([]byte, bool) {
 }
 func (f *faucet) Behind() int64             { return f.behind }
 func (f *faucet) Acknowledged(int64, int64) {}
+func (f *faucet) SetDiverged(bool)          {}
 func (f *faucet) Alive()                    {}
 func (f *faucet) Started() bool             { return true }
 func (f *faucet) Gone()                     { f.gone.Add(1) }

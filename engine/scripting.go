@@ -23,10 +23,14 @@ type Scripting interface {
 	RemoveLibrary(name string)
 	// Disown takes their libraries from some owners, and returns the names of those. The operator gets a library that has no other owner.
 	Disown(owners []string) (names []string)
-	// Source finds a script by its SHA1. Remember keeps one as EVAL does, unless it is known not to compile. It
-	// never takes long.
+	// Source finds a script by its SHA1. Remember keeps one as EVAL does, at the cost of a share, unless it is known not to
+	// compile. It never takes long.
 	Source(sha []byte) (source string, known bool)
-	Remember(source []byte)
+	Remember(share tenantshare.Share, source []byte)
+	// Load keeps a script as SCRIPT LOAD does. It may take long, unless the script is in the cache.
+	Load(source string) error
+	// Flush removes all scripts but those that keep names by their SHA1.
+	Flush(keep func(sha string) bool)
 }
 
 // ScriptStats is how much there is of scripts and functions.
@@ -66,11 +70,7 @@ func ScriptShare(s *Session) (share tenantshare.Share) {
 
 // RememberScript is Scripting.Remember for a script of the client.
 func RememberScript(s *Session, source []byte) {
-	if cache, knowsShares := s.engine.Scripting().(tenantshare.Cache); knowsShares {
-		cache.RememberFor(ScriptShare(s), source)
-	} else {
-		s.engine.Scripting().Remember(source)
-	}
+	s.engine.Scripting().Remember(ScriptShare(s), source)
 }
 
 // RunningScript is a script that takes long.

@@ -49,7 +49,6 @@ const (
 
 // sentinelMode is the engine's part in serving clients of Sentinel. Safe for concurrent use; only WatchMaster changes it.
 type sentinelMode struct {
-	raft    clusterNode
 	changed chan struct{} // wakes WatchMaster
 	state   atomic.Int32  // a masterState
 	// stateSince is when the state has changed last, and namedUntil is until when other nodes may still name this node as
@@ -60,12 +59,11 @@ type sentinelMode struct {
 }
 
 // newSentinelMode returns nil without sentinel_port.
-func newSentinelMode(cluster Cluster, params *config.Params) *sentinelMode {
-	raft, ok := cluster.(clusterNode)
-	if !ok || params.Int("sentinel_port") == 0 {
+func newSentinelMode(params *config.Params) *sentinelMode {
+	if params.Int("sentinel_port") == 0 {
 		return nil
 	}
-	return &sentinelMode{raft: raft, changed: make(chan struct{}, 1)}
+	return &sentinelMode{changed: make(chan struct{}, 1)}
 }
 
 // current is masterAwaited for a nil mode.
@@ -100,7 +98,7 @@ func (e *Engine) findMaster() (*topology.Node, masterState) {
 	switch leader, self, err := e.cluster.Leader(0); {
 	case err != nil:
 		return nil, masterLost
-	case leader == nil, self && !e.cluster.sentinel.raft.HasMajority(0):
+	case leader == nil, self && !e.cluster.HasMajority(0):
 		return nil, masterAwaited
 	case self:
 		return leader, masterHere
@@ -116,10 +114,10 @@ func (e *Engine) WatchMaster(ctx context.Context, changed func()) {
 	ticker := time.NewTicker(masterCheckEvery)
 	defer ticker.Stop()
 	var lastID string
-	for downAt := quietMillis() + downTimeouts*m.raft.ElectionTimeout().Milliseconds(); ; time.Sleep(masterCheckGap) {
+	for downAt := quietMillis() + downTimeouts*e.cluster.ElectionTimeout().Milliseconds(); ; time.Sleep(masterCheckGap) {
 		master, state := e.findMaster()
 		e.listSubscriberNodes(master)
-		now, timeoutMillis, id := quietMillis(), m.raft.ElectionTimeout().Milliseconds(), ""
+		now, timeoutMillis, id := quietMillis(), e.cluster.ElectionTimeout().Milliseconds(), ""
 		switch {
 		case state == masterHere:
 			id, downAt = master.ID, now+deposedTimeouts*timeoutMillis

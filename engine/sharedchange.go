@@ -45,22 +45,19 @@ type SharedChange struct {
 func (cs *clusterSession) admitShared(c *Command, args [][]byte) outcome {
 	cluster := cs.engine.cluster
 	seen := cluster.changes.Load()
-	guarantor, err := cluster.Sharing()
-	to, runsChanges := cluster.Cluster.(clusterNode)
+	hasLeader, err := cluster.Sharing()
 	switch {
 	case err != nil:
 		return cs.reject(c, err)
-	case guarantor == nil:
+	case !hasLeader:
 		return cs.retryLater(seen)
-	case !runsChanges:
-		cs.sharing = guarantor
 	case c.aborts || len(c.sharedPart(args)) < len(args):
-		cs.ahead = &aheadChange{to: to, change: SharedChange{RanAhead: true}}
+		cs.ahead = &aheadChange{to: cluster.Cluster, change: SharedChange{RanAhead: true}}
 		cs.sharing = cs.ahead
 	case !cs.session.fence():
 		return waitFor(waitPipeline)
 	default:
-		cs.handToCluster(to, c, args)
+		cs.handToCluster(c, args)
 		return commandDone
 	}
 	return commandProceeds
@@ -81,7 +78,7 @@ const (
 )
 
 // handToCluster is step 1.
-func (cs *clusterSession) handToCluster(to clusterNode, c *Command, args [][]byte) {
+func (cs *clusterSession) handToCluster(c *Command, args [][]byte) {
 	s, l := cs.session, cs.session.loop
 	s.show(c, args)
 	s.info.commands.Add(1)
@@ -110,7 +107,7 @@ func (cs *clusterSession) handToCluster(to clusterNode, c *Command, args [][]byt
 	cs.sharedWait.Store(sharedWaitUnderWay)
 	s.suspend(waitPipeline)
 	s.pipeline.wait(wait, 0, s.takeDrop())
-	to.Share(change, func(err error) {
+	cs.engine.cluster.Share(change, func(err error) {
 		failure = err
 		l.complete(wait)
 	})
@@ -125,7 +122,7 @@ func (cs *clusterSession) killAfterSharedChange() bool {
 // An aheadChange is the commands that run ahead in one EXEC or CONFIG SET, and the Guarantor of their replies. The Guarantor is
 // safe for concurrent use; the rest belongs to whoever runs the commands.
 type aheadChange struct {
-	to      clusterNode
+	to      Cluster
 	change  SharedChange
 	replies [][]byte // of this node
 

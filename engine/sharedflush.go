@@ -26,12 +26,11 @@ func dropsIndexes(e *Engine, c *Command, database int) bool {
 
 // dropIndexes follows a command that all groups have run without an error.
 func (x *scatterGather) dropIndexes() error {
-	to, runsChanges := x.engine.cluster.Cluster.(clusterNode)
-	if !runsChanges || !dropsIndexes(x.engine, x.command, x.caller.Database) {
+	if !dropsIndexes(x.engine, x.command, x.caller.Database) {
 		return nil
 	}
 	done := make(chan error, 1)
-	to.Share(&SharedChange{Commands: [][][]byte{x.args}, Databases: []int{x.caller.Database}}, func(err error) { done <- err })
+	x.engine.cluster.Share(&SharedChange{Commands: [][][]byte{x.args}, Databases: []int{x.caller.Database}}, func(err error) { done <- err })
 	if err := <-done; err != nil {
 		return resp.Error("ERR the keys are deleted, and the search indexes may still be there: " + err.Error())
 	}

@@ -45,7 +45,7 @@ func (cs *clusterSession) admitClusterProbe(c *Command) outcome {
 	if inquiry == nil {
 		inquiry = new(hostInquiry)
 		cs.sentinel.inquiry = inquiry
-		e.cluster.sentinel.raft.FindSentinelClient(host, func(found bool) {
+		e.cluster.FindSentinelClient(host, func(found bool) {
 			inquiry.usesSentinel = found
 			inquiry.answered.Store(true)
 			e.ClusterChanged()
@@ -79,7 +79,7 @@ func (cs *clusterSession) recheckHost(host netip.Addr, pause time.Duration) {
 		}
 	}
 	time.AfterFunc(pause, func() {
-		cs.engine.cluster.sentinel.raft.FindSentinelClient(host, func(found bool) { s.post(func() { conclude(found) }) })
+		cs.engine.cluster.FindSentinelClient(host, func(found bool) { s.post(func() { conclude(found) }) })
 	})
 }
 

@@ -24,6 +24,8 @@ type Lead interface {
 	Guarantor
 	// Full says that commands which write are to wait.
 	Full() bool
+	// NoteWaiter says that one more client waits for a ticket. The size of batches follows their number.
+	NoteWaiter()
 }
 
 // Terms say what commands may do during a Tenure.

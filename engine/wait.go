@@ -256,10 +256,8 @@ func (e *Engine) certainCopies(synced bool) int64 {
 	if synced { // each node syncs as its own settings say
 		return 0
 	}
-	if r, ok := e.cluster.Cluster.(clusterNode); ok {
-		if known := e.cluster.allCopies.Load(); known != nil && known.epoch == r.TopologyEpoch() {
-			return int64(known.voters/2 + 1)
-		}
+	if known := e.cluster.allCopies.Load(); known != nil && known.epoch == e.cluster.TopologyEpoch() {
+		return int64(known.voters/2 + 1)
 	}
 	s := e.cluster.Status()
 	voters := s.ReadyCopies()

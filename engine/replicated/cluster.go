@@ -10,17 +10,13 @@ import (
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
-	"hyperkv/engine/internal/clusternode"
 	"hyperkv/engine/proxy"
 	"hyperkv/internal/client"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
 
-var _ interface {
-	engine.Cluster
-	clusternode.Node[engine.Job, engine.SharedChange, engine.SharedScripts, engine.ChannelKind]
-} = (*Dataset)(nil)
+var _ engine.Cluster = (*Dataset)(nil)
 
 // Status implements engine.Cluster.
 func (d *Dataset) Status() *topology.Status { return d.node.Status() }

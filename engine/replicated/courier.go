@@ -71,7 +71,7 @@ func (d *Dataset) Publish(kind engine.ChannelKind, channel, message []byte) {
 	d.courier.send(kind, channel, message, nil, nil)
 }
 
-// PublishCounted implements clusternode.Node.
+// PublishCounted implements engine.Cluster.
 func (d *Dataset) PublishCounted(kind engine.ChannelKind, channel, message []byte, nodes []string, tell func(receivers int)) {
 	count := new(receiverCount)
 	count.tell = sync.OnceFunc(func() {

@@ -65,7 +65,7 @@ func (d *Dataset) SharedScripts() engine.SharedScripts { return &d.scripts }
 
 func (s *scripts) start(d *Dataset) {
 	s.Dataset, s.wake, s.unsent = d, make(chan struct{}, 1), map[string]struct{}{}
-	s.set.cache = d.engine.Scripting().(engine.ScriptCache)
+	s.set.cache = d.engine.Scripting()
 	node.Answer(d.node, "scripts", s.answerScripts)
 	node.Answer(d.node, "compare scripts", s.answerComparison)
 	node.Answer(d.node, "kill script", s.answerKill)

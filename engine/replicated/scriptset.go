@@ -16,7 +16,7 @@ import (
 // script belongs to the set if it was loaded after the last flush. So nodes agree once they have heard of the same commands,
 // in any order. A stamp is the time of day, and above all stamps that the node has seen. Safe for concurrent use.
 type scriptSet struct {
-	cache engine.ScriptCache
+	cache engine.Scripting
 
 	mu       sync.Mutex       // guards what follows; taken before the lock of the cache
 	loadedAt map[string]int64 // by SHA1

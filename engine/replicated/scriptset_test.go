@@ -11,7 +11,7 @@ import (
 	"hyperkv/engine"
 )
 
-// mapCache is an engine.ScriptCache of sources by SHA1.
+// mapCache is an engine.Scripting of sources by SHA1.
 type mapCache struct {
 	engine.Scripting
 	sources map[string]string

@@ -67,22 +67,17 @@ func (s *sharing) start(d *Dataset) {
 	d.running.Go(s.run)
 }
 
-// Sharing implements engine.Cluster. The Guarantor has nothing to wait for: changes go through Share.
-func (d *Dataset) Sharing() (engine.Guarantor, error) {
+// Sharing implements engine.Cluster.
+func (d *Dataset) Sharing() (hasLeader bool, err error) {
 	meta := 0
 	if t := d.topology.Load(); t != nil {
 		meta = t.Meta()
 	}
 	if leader, _, err := d.Leader(meta); leader == nil {
-		return nil, err
+		return false, err
 	}
-	return nothingPending{}, nil
+	return true, nil
 }
-
-type nothingPending struct{}
-
-func (nothingPending) Ticket(engine.ReadLevel) engine.Ticket      { return engine.Ticket{} }
-func (nothingPending) Outcome(engine.Ticket) (decided, kept bool) { return true, true }
 
 // Share has the cluster run a change of its settings, users or libraries. It does not block, and calls done once. After a
 // resp.Error the cluster is unchanged; after any other error the change may have come about.

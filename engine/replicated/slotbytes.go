@@ -18,7 +18,7 @@ type slotBytesQuestion struct {
 	Slots slot.Range `json:"slots"`
 }
 
-// SlotBytes implements clusternode.Operated.
+// SlotBytes implements engine.Cluster.
 func (d *Dataset) SlotBytes(ctx context.Context, group int, slots slot.Range) (int64, error) {
 	leader, _, err := d.Leader(group)
 	if leader == nil {

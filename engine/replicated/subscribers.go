@@ -8,7 +8,6 @@ import (
 
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
-	"hyperkv/engine/internal/clusternode"
 	"hyperkv/internal/glob"
 )
 
@@ -29,7 +28,7 @@ type clusterHosts struct {
 	hosts map[netip.Addr]bool
 }
 
-// NoteClusterClient implements clusternode.Node.
+// NoteClusterClient implements engine.Cluster.
 func (d *Dataset) NoteClusterClient(host netip.Addr) {
 	c := &d.clusterHosts
 	c.mu.Lock()
@@ -52,7 +51,7 @@ func (c *clusterHosts) has(host netip.Addr) bool {
 	return c.hosts[host]
 }
 
-// subscriberCounts is a node's answer to a clusternode.SubscriberQuery.
+// subscriberCounts is a node's answer to a engine.SubscriberQuery.
 type subscriberCounts struct {
 	ClusterClient bool           `json:"cluster_client,omitempty"` // on the query's host
 	Channels      []channelCount `json:"channels,omitempty"`
@@ -63,8 +62,8 @@ type channelCount struct {
 	Subscribers int    `json:"n"`
 }
 
-func (d *Dataset) answerSubscribers(_ context.Context, q clusternode.SubscriberQuery) (answer subscriberCounts, _ error) {
-	kind, bytes := engine.ChannelKind(q.Kind), 0
+func (d *Dataset) answerSubscribers(_ context.Context, q engine.SubscriberQuery) (answer subscriberCounts, _ error) {
+	kind, bytes := q.Kind, 0
 	if kind > engine.ShardChannel {
 		return answer, errMalformed
 	}
@@ -88,8 +87,8 @@ func (d *Dataset) answerSubscribers(_ context.Context, q clusternode.SubscriberQ
 	return answer, nil
 }
 
-// CountSubscribers implements clusternode.Node. A node of an older version does not know the question, and counts as silent.
-func (d *Dataset) CountSubscribers(q clusternode.SubscriberQuery, nodes []string, tell func(counts map[string]int)) {
+// CountSubscribers implements engine.Cluster. A node of an older version does not know the question, and counts as silent.
+func (d *Dataset) CountSubscribers(q engine.SubscriberQuery, nodes []string, tell func(counts map[string]int)) {
 	go func() {
 		ctx, cancel := context.WithTimeout(d.ctx, d.node.Timeout())
 		defer cancel()
@@ -102,7 +101,7 @@ func (d *Dataset) CountSubscribers(q clusternode.SubscriberQuery, nodes []string
 			}
 			question := q
 			if !slices.Contains(nodes, id) {
-				question = clusternode.SubscriberQuery{Host: q.Host}
+				question = engine.SubscriberQuery{Host: q.Host}
 			}
 			asking.Go(func() {
 				answer, _ := node.Ask[subscriberCounts](ctx, d.node, id, "subscribers", question)

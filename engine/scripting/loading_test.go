@@ -8,6 +8,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
+	"hyperkv/engine/internal/tenantshare"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
 	"hyperkv/resp"
@@ -143,7 +144,7 @@ func TestLongScriptIsRememberedUncompiled(t *testing.T) {
 	sha := testkit.Must(t, c, "SCRIPT", "LOAD", source).Text()
 	compiled := e.Scripting().ScriptStats()
 	testkit.Must(t, c, "SCRIPT", "FLUSH")
-	e.Scripting().Remember([]byte(source))
+	e.Scripting().Remember(tenantshare.Share{}, []byte(source))
 	if stats := e.Scripting().ScriptStats(); stats.Scripts != 1 || stats.ScriptBytes >= compiled.ScriptBytes {
 		t.Errorf("remembered: %+v, compiled: %+v", stats, compiled)
 	}

@@ -110,10 +110,7 @@ func (k *keeper) Source(sha []byte) (source string, known bool) {
 }
 
 // Remember implements engine.Scripting.
-func (k *keeper) Remember(source []byte) { k.RememberFor(tenantshare.Share{}, source) }
-
-// RememberFor implements tenantshare.Cache.
-func (k *keeper) RememberFor(share tenantshare.Share, source []byte) {
+func (k *keeper) Remember(share tenantshare.Share, source []byte) {
 	if len(source) <= rememberCompilesBytes {
 		_, _ = k.cache.written(source, false, k.bounds(nil).within(share))
 	} else {
@@ -121,18 +118,15 @@ func (k *keeper) RememberFor(share tenantshare.Share, source []byte) {
 	}
 }
 
-var (
-	_ engine.ScriptCache = (*keeper)(nil)
-	_ tenantshare.Cache  = (*keeper)(nil)
-)
+var _ engine.Scripting = (*keeper)(nil)
 
-// Load implements engine.ScriptCache.
+// Load implements engine.Scripting.
 func (k *keeper) Load(source string) error {
 	_, err := k.cache.written([]byte(source), true, k.bounds(nil))
 	return err
 }
 
-// Flush implements engine.ScriptCache.
+// Flush implements engine.Scripting.
 func (k *keeper) Flush(keep func(sha string) bool) {
 	k.cache.flush(keep)
 	k.evals.drop()

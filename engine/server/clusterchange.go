@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"hyperkv/engine"
-	"hyperkv/engine/internal/clusternode"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
@@ -48,12 +47,9 @@ func vetted(words int, change func(r *request, t *topology.Topology) error) func
 		if force {
 			r.words = r.words[:words]
 		}
-		s := r.engine.Cluster().Status()
-		if cluster, able := r.engine.Cluster().(clusternode.Operated); able {
-			var err error
-			if s, err = vetSkew(cluster, force, func(t *topology.Topology) error { return change(r, t) }); err != nil {
-				return resp.Error("ERR " + err.Error())
-			}
+		s, err := vetSkew(r.engine.Cluster(), force, func(t *topology.Topology) error { return change(r, t) })
+		if err != nil {
+			return resp.Error("ERR " + err.Error())
 		}
 		return changing(func(r *request, t *topology.Topology) error {
 			before := t.Next()
@@ -70,7 +66,7 @@ const measurePatience = 10 * time.Second
 
 // vetSkew measures the slots that a change begins to move, which takes too long for the change itself, and returns the status by
 // which it has judged. The change's own errors are left to the change.
-func vetSkew(cluster clusternode.Operated, force bool, change func(*topology.Topology) error) (*topology.Status, error) {
+func vetSkew(cluster engine.Cluster, force bool, change func(*topology.Topology) error) (*topology.Status, error) {
 	for began := time.Now(); ; time.Sleep(measurePatience / 100) {
 		s := cluster.FreshStatus(context.Background())
 		if force || s.Topology == nil || s.Topology.Move != nil {
@@ -101,7 +97,7 @@ func vetSkew(cluster clusternode.Operated, force bool, change func(*topology.Top
 }
 
 // measureMoves returns the memory of the keys of each move.
-func measureMoves(cluster clusternode.Operated, s *topology.Status, moves []topology.Move) (all []int64, _ error) {
+func measureMoves(cluster engine.Cluster, s *topology.Status, moves []topology.Move) (all []int64, _ error) {
 	for _, m := range moves {
 		bytes, err := int64(0), errors.New("a shard has no leader")
 		if s.Leaders[m.From] != "" && (m.To >= s.Topology.Meta() || s.Leaders[m.To] != "") {

@@ -8,14 +8,14 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"hyperkv/engine/internal/clusternode"
+	"hyperkv/engine"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/topology"
 )
 
 // A shakyCluster has two leaders that are 70% full, and a slot with all data of the first. Its first looks are at a failure.
 type shakyCluster struct {
-	clusternode.Operated
+	engine.Cluster
 	looks, failedLooks int
 	leaders            []string // during the failure
 	err                error    // of SlotBytes, during the failure

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"strings"
 
-	"hyperkv/engine/internal/clusternode"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
@@ -30,11 +29,8 @@ func clusterRecover(r *request, w *resp.Writer) error {
 	if q.Empty = take("EMPTY"); !take("LOST") || len(words) == 0 {
 		return resp.ErrSyntax
 	}
-	cluster, able := r.engine.Cluster().(clusternode.Operated)
-	if q.Lost = words; !able {
-		return resp.ErrNoCluster
-	}
-	plan, err := cluster.Recover(context.Background(), q)
+	q.Lost = words
+	plan, err := r.engine.Cluster().Recover(context.Background(), q)
 	switch {
 	case errors.Is(err, topology.ErrUnsettled):
 		return resp.Error("TRYAGAIN " + err.Error())

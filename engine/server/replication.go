@@ -271,9 +271,7 @@ func acknowledged(c *engine.Context, value []byte, more [][]byte) {
 			durable = n
 		}
 	}
-	if d, ok := r.(engine.DivergingReplica); ok {
-		d.SetDiverged(len(more) >= 2 && resp.WordIs(more[len(more)-2], "DIVERGED"))
-	}
+	r.SetDiverged(len(more) >= 2 && resp.WordIs(more[len(more)-2], "DIVERGED"))
 	r.Acknowledged(position, durable)
 }
 

@@ -231,10 +231,9 @@ func stateOf(s replication.State) engine.ReplicationState {
 }
 
 var (
-	_ engine.Replication      = (*replicator)(nil)
-	_ engine.ClientTeller     = (*replicator)(nil)
-	_ replication.Settings    = (*config.Params)(nil)
-	_ replication.Link        = (*engine.Session)(nil)
-	_ engine.DivergingReplica = (*replication.Replica)(nil)
-	_ engine.Replica          = (*replication.Replica)(nil)
+	_ engine.Replication   = (*replicator)(nil)
+	_ engine.ClientTeller  = (*replicator)(nil)
+	_ replication.Settings = (*config.Params)(nil)
+	_ replication.Link     = (*engine.Session)(nil)
+	_ engine.Replica       = (*replication.Replica)(nil)
 )

@@ -91,9 +91,6 @@ func dropInCluster(s *engine.Session, c *engine.Command, args [][]byte) bool {
 // startDeletion deletes the documents first, and then drops the index. So after a failure the command can be repeated.
 func startDeletion(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	by, server, name, user := callerInCluster(s, c), serverOf(s.Engine().Shards), string(args[1]), s.UserName()
-	if by == nil {
-		return true
-	}
 	by.gathering.reading = engine.Reading{Level: engine.ReadLinearizable}
 	engine.Query(s, c, args, func(w *resp.Writer) error {
 		var reports []*report
@@ -170,8 +167,8 @@ func (s *server) newCursorID() int64 {
 // cursorInCluster takes FT.CURSOR for a cursor that this node lacks.
 func cursorInCluster(s *engine.Session, c *engine.Command, args [][]byte) bool {
 	id, isNumber := resp.ParseInt(args[3])
-	node, canAsk := s.Engine().Cluster().(clusterNode)
-	if !isNumber || !canAsk || serverOf(s.Engine().Shards).cursors.has(id) {
+	node := s.Engine().Cluster()
+	if !isNumber || serverOf(s.Engine().Shards).cursors.has(id) {
 		return false
 	}
 	e := errand{kind: cursorErrand, database: s.DB(), args: schema.Strings(args), user: s.UserName(), proto: s.Proto()}

@@ -26,18 +26,9 @@ import (
 // A node keeps nothing between two errands. engine/replicated/search.go chooses the nodes, and repeats an errand that has met an
 // election or a move. errand.go is the other side, and wire.go has the messages.
 
-// A clusterNode is what search needs of engine.Cluster.
-type clusterNode interface {
-	engine.Cluster
-	// Gather returns the answers of the nodes that together have all slots. An error is a reply.
-	Gather(ctx context.Context, reading engine.Reading, errand []byte) (answers [][]byte, err error)
-	AskNode(ctx context.Context, id string, errand []byte) (answer []byte, err error)
-	Share(change *engine.SharedChange, done func(error))
-}
-
 // A gathering is the state of a command that goes to the whole cluster. Owned by the command's goroutine.
 type gathering struct {
-	node    clusterNode
+	node    engine.Cluster
 	reading engine.Reading
 	// statistics are those that the attempt has summed so far, or nil.
 	statistics *inverted.Statistics
@@ -56,25 +47,16 @@ const (
 	loadedAheadMax = 100
 
 	errDefinitionDiffers resp.Error = "TRYAGAIN A node of the cluster lacks the definition of the index"
-	errNotInCluster      resp.Error = "ERR this cluster has no search"
 )
 
-// callerInCluster returns nil, and has refused the command, if the node is none of HyperKV's own.
 func callerInCluster(s *engine.Session, c *engine.Command) *caller {
-	node, canGather := s.Engine().Cluster().(clusterNode)
-	if !canGather {
-		s.Refuse(c, errNotInCluster)
-		return nil
-	}
-	return &caller{session: s, account: s.Account(), database: s.DB(), command: c.ID(), gathering: &gathering{node: node, reading: *s.Reading()}}
+	return &caller{session: s, account: s.Account(), database: s.DB(), command: c.ID(), gathering: &gathering{node: s.Engine().Cluster(), reading: *s.Reading()}}
 }
 
 // inCluster is start for a node of a cluster.
 func (body reading) inCluster(s *engine.Session, c *engine.Command, args [][]byte) bool {
-	if by, own := callerInCluster(s, c), schema.Strings(args); by != nil {
-		server := serverOf(s.Engine().Shards)
-		engine.Query(s, c, args, func(w *resp.Writer) error { return body.on(server, by, own, w) })
-	}
+	by, own, server := callerInCluster(s, c), schema.Strings(args), serverOf(s.Engine().Shards)
+	engine.Query(s, c, args, func(w *resp.Writer) error { return body.on(server, by, own, w) })
 	return true
 }
 

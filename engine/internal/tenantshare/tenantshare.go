@@ -17,9 +17,3 @@ type Share struct {
 
 // OwnerOf names a user as the owner of a script or a library, in one word that is never empty.
 func OwnerOf(user string) string { return "user:" + url.QueryEscape(user) }
-
-// A Cache is an engine.Scripting that knows shares.
-type Cache interface {
-	// RememberFor is Remember at the cost of a share.
-	RememberFor(share Share, source []byte)
-}
