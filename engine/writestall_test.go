@@ -36,6 +36,7 @@ type stuckBackend struct {
 	over chan struct{}
 }
 
+func (stuckBackend) RequestedBytesMax() int   { return 0 }
 func (b stuckBackend) Hurry() <-chan struct{} { return b.over }
 
 // leaderlessCluster refuses each command that has passed the write stalls.

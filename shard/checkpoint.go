@@ -47,11 +47,7 @@ type CheckpointSink interface {
 	BeginAhead(number uint64, t object.Type)
 	// SegmentAhead is Segment for such a value. It waits for the backend if too much is unwritten.
 	SegmentAhead(number uint64, segment uint32, bytes []byte)
-}
-
-// A FreedCounter is a CheckpointSink that is told, at the end, about how large the values and segments were that it
-// had to drop.
-type FreedCounter interface {
+	// Freed says, at the end, about how large the values and segments were that the sink had to drop.
 	Freed(bytes int64)
 }
 
@@ -197,9 +193,7 @@ func (s *Shard) CheckpointSlice(nanos int64) (more bool) {
 			}
 		}
 	}
-	if counter, counts := p.sink.(FreedCounter); counts {
-		counter.Freed(p.freedBytes)
-	}
+	p.sink.Freed(p.freedBytes)
 	return false
 }
 

@@ -29,19 +29,29 @@ type Backend interface {
 	View() (View, error)
 	// Hurry asks for a checkpoint, and does not wait. The channel is closed when the next has ended, in whatever way.
 	Hurry() <-chan struct{}
+
+	// ReadPrefix reads the head of a parted value, and its segments up to a number.
+	ReadPrefix(at Address, lastSegment uint32) (Segments, error)
+	// ScanValue shows the segments of a parted value, from its head on, without keeping them. They are borrowed.
+	ScanValue(number uint64, visit func(segment uint32, bytes []byte)) error
+	// ReadStep appends the head of a value that is not Parted to dst. found is false if that would take a read from the disk, and
+	// for any error. started reports whether it has stopped at a read that is now under way. With wait, it waits for the first
+	// such read, and stops only at the second.
+	ReadStep(number uint64, dst []byte, wait bool) (head []byte, found, started bool)
+	// Request says that values are about to be read, so that the disk can work on many without anybody waiting.
+	Request([]Address)
+	// RequestedBytesMax is how large those values may be; 0 if the backend cannot. It does not change.
+	RequestedBytesMax() int
+
+	// WriteSegments stores segments of a value between checkpoints, under consecutive numbers from first on. It waits for the
+	// disk, and for no turn.
+	WriteSegments(number uint64, first uint32, segments [][]byte) error
 }
 
 // A ValueReader reads values. Safe for concurrent use.
 type ValueReader interface {
+	SegmentReader
 	ReadValue(Address) (Segments, error)
-}
-
-// A Requester is a Backend that may be able to have the disk work on many values without waiting for any.
-type Requester interface {
-	// RequestedBytesMax is how large those may be; 0 if it cannot. It does not change.
-	RequestedBytesMax() int
-	// Request says that such values are about to be read.
-	Request([]Address)
 }
 
 // A View is values of one moment, until Close.
@@ -125,21 +135,13 @@ type setDisk struct {
 	changedBound atomic.Int64
 	// pageBytes is that of CountPageCopies, or 0. copiedBytes is the size of the copiedPages of all shards.
 	pageBytes, copiedBytes atomic.Int64
-	// cached is the Backend as a CachedReader, or nil.
-	cached CachedReader
-	// steps is the Backend as a StepReader, or nil.
-	steps StepReader
 	// pendingReads and pendingBytes are the sums over all PendingFetches.
 	pendingReads, pendingBytes atomic.Int64
-	// segments is the Backend as a SegmentReader, or nil.
-	segments SegmentReader
-	// scanner is the Backend as a ValueScanner, or nil.
-	scanner ValueScanner
 	// background has the reads that the shards have begun by themselves.
 	background backgroundReads
 	// reads go to the goroutines that do them.
 	reads chan readJob
-	// requestedBytesMax is that of a Requester, or 0.
+	// requestedBytesMax is that of the Backend.
 	requestedBytesMax int
 }
 
@@ -249,14 +251,7 @@ const readsMax = 32
 
 // SetBackend gives the set one, before it has any key. The call has all shards.
 func (c *Call) SetBackend(b Backend) {
-	d := &setDisk{Backend: b, reads: make(chan readJob)}
-	if r, can := b.(Requester); can {
-		d.requestedBytesMax = r.RequestedBytesMax()
-	}
-	d.cached, _ = b.(CachedReader)
-	d.steps, _ = b.(StepReader)
-	d.segments, _ = b.(SegmentReader)
-	d.scanner, _ = b.(ValueScanner)
+	d := &setDisk{Backend: b, reads: make(chan readJob), requestedBytesMax: b.RequestedBytesMax()}
 	for range readsMax {
 		go d.read(c.set.closed)
 	}

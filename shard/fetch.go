@@ -175,7 +175,7 @@ func (d *setDisk) read(closed <-chan struct{}) {
 				for _, r := range j.reads {
 					addresses = append(addresses, r.Address)
 				}
-				d.Backend.(Requester).Request(addresses)
+				d.Request(addresses)
 			}
 			for _, r := range j.reads {
 				r.once.Do(func() { r.value, r.err = d.readValue(r.Address, r.bytes, r.paged) })
@@ -190,10 +190,10 @@ func (d *setDisk) read(closed <-chan struct{}) {
 // readValue reads a value of so many bytes, or only its nodes and ends; paged is as in a read. The caller releases the Segments.
 func (d *setDisk) readValue(at Address, bytes int64, paged object.Type) (Segments, error) {
 	if paged != object.None {
-		return readPaged(d.segments, at.Number, paged)
+		return readPaged(d.Backend, at.Number, paged)
 	}
-	if at.Parted && bytes >= scannedBytesMin && d.scanner != nil {
-		return scanValue(d.scanner, at.Number)
+	if at.Parted && bytes >= scannedBytesMin {
+		return scanValue(d.Backend, at.Number)
 	}
 	return d.ReadValue(at)
 }
@@ -666,7 +666,7 @@ func (d DB) EachValue(s *Shard, visit func(e keyspace.Entry, v *Collection)) {
 			visit(e, d.OpenCollection(e.Key(), e))
 		} else if stub := s.set.stubOf(e, s.set.disk.Load().written.Load(), math.MaxInt64, shelveInMemory); stub.Paged {
 			s.disk.counts.readUnderTurn.Add(1)
-			err = bench.ShowPaged(&stub, s.set.disk.Load().segments, visit)
+			err = bench.ShowPaged(&stub, s.set.Backend(), visit)
 		} else {
 			value := s.readNow(e, object.None)
 			defer value.release()

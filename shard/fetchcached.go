@@ -19,13 +19,6 @@ import (
 //
 // Values that the page cache lacks come later: see fetchpending.go. If anything else fails, the caller uses Fetch.
 
-// A CachedReader is a Backend that can read some values without waiting.
-type CachedReader interface {
-	// ReadCached appends the head of a value that is not Parted to dst. It reports false if that would take a read from the disk,
-	// and for any error.
-	ReadCached(number uint64, dst []byte) (head []byte, found bool)
-}
-
 const (
 	// A loop reads so many values at a time, of so many bytes together, while its other clients wait.
 	cachedValuesMax, cachedBytesMax = 32, 128 << 10
@@ -73,8 +66,8 @@ func (f *CachedFetch) Discard() {
 
 // Find is Set.InMemory, and step 1. The fetch is nil if the values are in memory, or if they are left to Fetch.
 func (c *CachedFetcher) Find(set *Set, needs Needs) (f *CachedFetch, inMemory bool) {
-	if set.disk.Load().cached == nil || c.paused > 0 {
-		if inMemory = set.InMemory(needs); !inMemory && c.paused > 0 {
+	if c.paused > 0 {
+		if inMemory = set.InMemory(needs); !inMemory {
 			c.paused--
 		}
 		return nil, inMemory
@@ -165,10 +158,8 @@ func (f *CachedFetch) readCached(d *setDisk) (missing []cachedStub, ok bool) {
 func (f *CachedFetch) readEach(d *setDisk, stubs, missing []cachedStub, wait bool) (_ []cachedStub, ok bool) {
 	for _, stub := range stubs {
 		found := false
-		if stub.from = len(f.heads); d.steps == nil {
-			f.heads, found = d.cached.ReadCached(stub.number, f.heads)
-		} else if wait || !stub.started {
-			f.heads, found, stub.started = d.steps.ReadStep(stub.number, f.heads, wait)
+		if stub.from = len(f.heads); wait || !stub.started {
+			f.heads, found, stub.started = d.ReadStep(stub.number, f.heads, wait)
 		}
 		switch stub.to = len(f.heads); {
 		case found:

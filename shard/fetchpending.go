@@ -8,13 +8,6 @@ package shard
 //     may need several reads, such as of a branch and its leaf. Then the next read is started, and the fetch queues again.
 //  3. The loop loads those values too, and runs the commands.
 
-// A StepReader is a CachedReader that has the disk start the read that a value lacks.
-type StepReader interface {
-	// ReadStep is ReadCached, and also reports whether it has stopped at a read that is now under way. With wait, it waits for the
-	// first such read, and stops only at the second.
-	ReadStep(number uint64, dst []byte, wait bool) (head []byte, found, started bool)
-}
-
 const (
 	// From loopReadsMax pending reads on, the goroutine starts further ones: the kernel makes a thread wait while the disk's queue is full.
 	loopReadsMax = 64

@@ -143,12 +143,6 @@ func (p *pager) readsTooMuch() bool {
 	return limit > 0 && (wholeBytes(p.Entry()) > most || p.call.pagedReads.bytes > most+accounts.PagedRead.Of(limit)) // the size is an estimate
 }
 
-// A SegmentWriter is a Backend that can store segments between checkpoints. Safe for concurrent use.
-type SegmentWriter interface {
-	// WriteSegments stores segments of a value under consecutive numbers from first on. It waits for the disk, and for no turn.
-	WriteSegments(number uint64, first uint32, segments [][]byte) error
-}
-
 // WriteBytes implements object.LeafWriter.
 func (p *pager) WriteBytes() int {
 	const bytesMax = 4 << 20
@@ -157,8 +151,7 @@ func (p *pager) WriteBytes() int {
 
 // Write implements object.LeafWriter. If the backend fails, the next checkpoint finds that out too.
 func (p *pager) Write(first uint32, segments [][]byte) bool {
-	w, can := p.call.set.Backend().(SegmentWriter)
-	return can && w.WriteSegments(p.paging.number, first, segments) == nil
+	return p.call.set.Backend().WriteSegments(p.paging.number, first, segments) == nil
 }
 
 func (p *pager) Fail(err error) { panic(readFailure{p.paging.key, err}) }

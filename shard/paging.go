@@ -27,7 +27,7 @@ import (
 // Only a queue on a single server may outgrow memory. Every other value can be made whole at any time, as cluster nodes need
 // to move slots, and sites to merge all members.
 
-// A SegmentReader is a Backend, or a View of it, that can read one segment of a value. Safe for concurrent use.
+// A SegmentReader reads one segment of a value, as a Backend and its Views do. Safe for concurrent use.
 type SegmentReader interface {
 	// ReadSegment may use the memory of an empty buffer.
 	ReadSegment(number uint64, segment uint32, buffer []byte) ([]byte, error)
@@ -62,12 +62,11 @@ const nodeParts, orderedNodeParts = 64, 8
 
 // Pages reports whether lists and streams may be larger than memory. Safe for concurrent use.
 func (set *Set) Pages() bool {
-	d := set.disk.Load()
-	return d != nil && d.segments != nil && !set.KeepsLedger()
+	return set.disk.Load() != nil && !set.KeepsLedger()
 }
 
 func (set *Set) mayPage(e keyspace.Entry) bool {
-	return object.Pageable(e.Type()) && !mustStay(e) && set.disk.Load().segments != nil
+	return object.Pageable(e.Type()) && !mustStay(e)
 }
 
 // mayOutgrow reports whether a value may be larger than memory, and so is never made whole unless a command insists.
@@ -189,7 +188,7 @@ func (s *Shard) notePageable(e keyspace.Entry, number uint64, p *parts) {
 		if p.marks.Absent() == 0 && !(s.set.pagesOut(e) && isWorthPaging(p.storedBytes, s.set.limit.Load().Bytes)) {
 			return
 		}
-		p.paging = &paging{key: bytes.Clone(e.Key()), number: number, marks: p.marks, from: s.set.disk.Load().segments, cache: &s.disk.leaves}
+		p.paging = &paging{key: bytes.Clone(e.Key()), number: number, marks: p.marks, from: s.set.Backend(), cache: &s.disk.leaves}
 		p.marks.SetAbsentBytes(p.storedBytes - int64(e.ValueBytes()))
 		diskOf(e.DB()).setParts(number, p)
 	}
@@ -325,7 +324,7 @@ func (s *Shard) undoPagings() {
 // checkpoints up to a number. That is step 3. A value of any type is Paged if it has more than bytesMax.
 func (set *Set) stubOf(e keyspace.Entry, written uint64, bytesMax int64, shelve func(chunk []byte) ReadChunk) Stub {
 	stub, g := StubOf(e), pagingOf(e)
-	isLarge := stub.Parted && wholeBytes(e) > bytesMax && set.disk.Load().segments != nil
+	isLarge := stub.Parted && wholeBytes(e) > bytesMax
 	isPagedQueue := set.mayOutgrow(e) || object.IsQueue(e.Type()) && set.mayPage(e)
 	if g == nil {
 		stub.Paged = isLarge || stub.Parted && isPagedQueue && (stub.WasPaged() || isWorthPaging(int64(stub.Bytes), set.limit.Load().Bytes))

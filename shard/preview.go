@@ -8,12 +8,6 @@ import (
 	"hyperkv/shard/object"
 )
 
-// A PrefixReader is a Backend that can read the beginning of a value.
-type PrefixReader interface {
-	// ReadPrefix reads the head of a parted value, and its segments up to a number.
-	ReadPrefix(at Address, lastSegment uint32) (Segments, error)
-}
-
 // A Preview is the beginning of a value that stays on disk: all of a collection with few members, the length of one
 // with many, or the first bytes of a string.
 type Preview struct {
@@ -33,8 +27,8 @@ type Preview struct {
 func (set *Set) ReadPreview(stub Stub, textBytes, membersMax int) (p Preview, err error) {
 	b := set.Backend()
 	p.Stub = stub
-	if prefixes, can := b.(PrefixReader); can && stub.Parted {
-		if done, err := p.readPrefix(prefixes, textBytes, membersMax); done || err != nil {
+	if stub.Parted {
+		if done, err := p.readPrefix(b, textBytes, membersMax); done || err != nil {
 			return p, err
 		}
 	}
@@ -48,7 +42,7 @@ func (set *Set) ReadPreview(stub Stub, textBytes, membersMax int) (p Preview, er
 }
 
 // readPrefix reports whether the beginning of a parted value was enough.
-func (p *Preview) readPrefix(from PrefixReader, textBytes, membersMax int) (done bool, err error) {
+func (p *Preview) readPrefix(from Backend, textBytes, membersMax int) (done bool, err error) {
 	if p.Type == object.String {
 		prefix, err := from.ReadPrefix(p.Address, uint32(piecesOf(textBytes)))
 		if err != nil {

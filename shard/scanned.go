@@ -11,17 +11,11 @@ import (
 // segments wait outside the Go heap, in chunks. They are copied in the order in which they were read, and each chunk goes back to the
 // system as soon as it is copied.
 
-// A ValueScanner is a Backend that can read a value without keeping it. Safe for concurrent use.
-type ValueScanner interface {
-	// ScanValue shows the segments of a parted value, from its head on. They are borrowed.
-	ScanValue(number uint64, visit func(segment uint32, bytes []byte)) error
-}
-
 // scannedBytesMin is the size from which a value is read into chunks.
 const scannedBytesMin = 256 << 10
 
 // scanValue is ReadValue into chunks. The caller releases the Segments.
-func scanValue(from ValueScanner, number uint64) (Segments, error) {
+func scanValue(from Backend, number uint64) (Segments, error) {
 	value := Segments{Rest: map[uint32][]byte{}, chunks: new(object.Chunks)}
 	err := from.ScanValue(number, func(segment uint32, bytes []byte) {
 		if segment == 0 {

@@ -40,7 +40,7 @@ func (c *Cut) writePaged(ctx context.Context, sink Sink) error {
 	defer bench.Close()
 	for _, t := range c.takers {
 		for i := range t.paged {
-			if err := t.writePaged(ctx, &bench, c.view.(shard.SegmentReader), &t.paged[i], sink); err != nil {
+			if err := t.writePaged(ctx, &bench, c.view, &t.paged[i], sink); err != nil {
 				return err
 			}
 			c.spill.release(&t.paged[i])

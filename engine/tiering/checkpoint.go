@@ -168,7 +168,7 @@ func (s *Store) flushBackend() error {
 	return s.backend.Flush()
 }
 
-// WriteSegments implements shard.SegmentWriter. The segments are what a deletion leaves, so no limit refuses them.
+// WriteSegments implements shard.Backend. The segments are what a deletion leaves, so no limit refuses them.
 func (s *Store) WriteSegments(number uint64, first uint32, segments [][]byte) error {
 	out := sink{batch: backend.Batch{Beyond: true}}
 	defer out.batch.Recycle()

@@ -130,7 +130,7 @@ func (s *sink) Drop(at shard.Address) {
 	}
 }
 
-// Freed implements shard.FreedCounter.
+// Freed implements shard.CheckpointSink.
 func (s *sink) Freed(bytes int64) { s.batch.AddFreed(bytes) }
 
 // readKey reads a record of the directory, from which the name borrows.

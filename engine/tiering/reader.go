@@ -65,7 +65,7 @@ func scanParted(r backend.Reader, number uint64, lastSegment uint32, visit func(
 	return cmp.Or(err, failure)
 }
 
-// ScanValue implements shard.ValueScanner.
+// ScanValue implements shard.Backend.
 func (s *Store) ScanValue(number uint64, visit func(segment uint32, bytes []byte)) error {
 	err := scanParted(s.backend, number, math.MaxUint32, visit)
 	if err != nil {
@@ -80,7 +80,7 @@ func (s *Store) ReadValue(at shard.Address) (shard.Segments, error) {
 	return s.ReadPrefix(at, math.MaxUint32)
 }
 
-// ReadPrefix implements shard.PrefixReader.
+// ReadPrefix implements shard.Backend.
 func (s *Store) ReadPrefix(at shard.Address, lastSegment uint32) (shard.Segments, error) {
 	value, err := readPrefix(s.backend, at, lastSegment)
 	s.noteRead(err)
@@ -130,13 +130,7 @@ func (s *Store) noteRead(err error) {
 	}
 }
 
-// ReadCached implements shard.CachedReader.
-func (s *Store) ReadCached(number uint64, dst []byte) (head []byte, found bool) {
-	head, found, _ = s.ReadStep(number, dst, false)
-	return head, found
-}
-
-// ReadStep implements shard.StepReader.
+// ReadStep implements shard.Backend.
 func (s *Store) ReadStep(number uint64, dst []byte, wait bool) (head []byte, found, started bool) {
 	k := backend.Key{Number: number}
 	switch getter := s.backend.(type) {
@@ -157,7 +151,7 @@ func (s *Store) ReadStep(number uint64, dst []byte, wait bool) (head []byte, fou
 	return head[:len(head)-sumBytes], true, false
 }
 
-// RequestedBytesMax implements shard.Requester.
+// RequestedBytesMax implements shard.Backend.
 func (s *Store) RequestedBytesMax() int {
 	if _, can := s.backend.(backend.Requester); can {
 		return backend.RequestedBytesMax
@@ -165,7 +159,7 @@ func (s *Store) RequestedBytesMax() int {
 	return 0
 }
 
-// Request implements shard.Requester.
+// Request implements shard.Backend.
 func (s *Store) Request(values []shard.Address) {
 	keys := make([]backend.Key, len(values))
 	for i, at := range values {
