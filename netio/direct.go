@@ -36,9 +36,6 @@ type acceptedConns struct {
 	conns []*Conn
 }
 
-// A Renumberer is a Loop that wants to know when a connection has another descriptor.
-type Renumberer interface{ SetFD(s Session, fd int) }
-
 // placeDirect is step 1.
 func (s *Server) placeDirect(c *Conn) {
 	select {
@@ -182,9 +179,7 @@ func (c *Conn) changeOver(gc gnet.Conn) bool {
 	c.unwatchDirect()
 	closeSocket(c.fd)
 	c.attach(gc)
-	if backend, wants := c.loop.backend.(Renumberer); wants {
-		backend.SetFD(c.session, c.fd)
-	}
+	c.loop.backend.SetFD(c.session, c.fd)
 	return true
 }
 

@@ -67,16 +67,12 @@ func (l *loop) receive(c *Conn, data []byte) {
 	}
 }
 
-// A RoomGiver is a Loop that has a place for the next input of a session, or returns nil. Bytes that are fed from there are not copied.
-type RoomGiver interface{ InputRoom(s Session) []byte }
-
 // readIntoSession reads the rest of a long argument, as far as it has come. The end of the input, or an error, is met again.
 func (l *loop) readIntoSession(c *Conn) {
-	backend, givesRoom := l.backend.(RoomGiver)
-	if !givesRoom || c.state != connOpen || c.records != nil || c.readingPaused || c.membership.tag != 0 {
+	if c.state != connOpen || c.records != nil || c.readingPaused || c.membership.tag != 0 {
 		return
 	}
-	if room := backend.InputRoom(c.session); len(room) >= bulkBytes/2 {
+	if room := l.backend.InputRoom(c.session); len(room) >= bulkBytes/2 {
 		if n, _ := rawconn.Receive(c.fd, room[:min(len(room), rawconn.BytesMax)]); n > 0 {
 			l.read(c, room[:n])
 		}

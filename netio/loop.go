@@ -20,9 +20,6 @@ type loop struct {
 	el      gnet.EventLoop // safe for concurrent use
 	poller  poller         // of el
 	backend Loop
-	// grouper and readCommitter are the backend, if it is one.
-	grouper       Grouper
-	readCommitter ReadCommitter
 
 	// conns are the open connections. Invariant: conns[i].slot == i.
 	conns    []*Conn

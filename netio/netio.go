@@ -29,6 +29,15 @@ type Loop interface {
 	// Expect says what sessions are about to be fed, so that the memory which they need can be fetched
 	// together. It is a hint, and borrowed.
 	Expect(inputs []Input)
+	// InputRoom returns a place for the next input of a session, or nil. Bytes that are fed from there are not copied.
+	InputRoom(s Session) []byte
+	// Collect is Session.Feed for input that may wait for RunRound, so that the input of several connections runs together. It is
+	// used while rounds have many replies: see outbox. data is borrowed until Collect returns. The Loop itself keeps the
+	// order between this input and other calls to the same session.
+	Collect(s Session, data []byte)
+	// RunRound runs some of the collected input, and reports whether any is left. It is called at the end of the
+	// round until none is.
+	RunRound() (more bool)
 
 	// PrepareCommit may come before a Commit for all that was ready to be read. The backend may
 	// then take a moment for what it would otherwise give a ticket for.
@@ -39,6 +48,8 @@ type Loop interface {
 	// about with Committed, after whose time has come the loop is woken. With wait it
 	// returns only Now or Never.
 	Commit(wait bool) Ticket
+	// CommitReads takes the place of Commit(false) if none of the replies promises anything. Those may leave sooner.
+	CommitReads() Ticket
 	// Committed says what has become of a ticket: Now, Never, or the ticket itself.
 	Committed(t Ticket) Ticket
 
@@ -51,15 +62,11 @@ type Loop interface {
 	Leave(s Session, to Loop) bool
 	// Arrive takes up a session that has left another loop.
 	Arrive(s Session, c *Conn)
+	// SetFD says that a connection has another descriptor, on the same loop.
+	SetFD(s Session, fd int)
 
 	// Tick is called about every 100 ms.
 	Tick(now time.Time)
-}
-
-// A ReadCommitter is a Loop that may let replies leave sooner if none of them promises anything.
-type ReadCommitter interface {
-	// CommitReads takes the place of Commit(false) for such replies.
-	CommitReads() Ticket
 }
 
 // An Input is bytes for a session, at least one.

@@ -2,21 +2,10 @@ package netio
 
 import "time"
 
-// A Grouper is a Loop that runs the input of several connections together. A loop whose rounds have many replies
-// uses it: see outbox.
-type Grouper interface {
-	// Collect is Session.Feed for input that may wait for RunRound. data is borrowed until Collect returns. The
-	// Grouper itself keeps the order between this input and other calls to the same session.
-	Collect(s Session, data []byte)
-	// RunRound runs some of the collected input, and reports whether any is left. It is called at the end of the
-	// round until none is.
-	RunRound() (more bool)
-}
-
 // feed hands bytes to the session of a connection. The loop is busy.
 func (l *loop) feed(c *Conn, data []byte) {
-	if l.grouper != nil && l.expectsMore() {
-		l.grouper.Collect(c.session, data)
+	if l.expectsMore() {
+		l.backend.Collect(c.session, data)
 		return
 	}
 	c.session.Feed(data)
@@ -32,11 +21,8 @@ func (l *loop) expectsMore() bool {
 
 // runCollected runs the input that the backend has collected.
 func (l *loop) runCollected() {
-	if l.grouper == nil {
-		return
-	}
 	busy := l.busy
-	for l.busy = true; l.grouper.RunRound(); {
+	for l.busy = true; l.backend.RunRound(); {
 		l.releaseOld()
 	}
 	l.busy = busy

@@ -126,8 +126,6 @@ func Serve(ctx context.Context, backend Backend, o Options) (*Server, error) {
 		l.pin, l.cooperative = o.Pin, o.Cooperative && o.Pin == nil
 		l.keepsProcessor = o.FixedProcessors && !l.cooperative
 		l.backend = backend.NewLoop(l.index, l.wake)
-		l.grouper, _ = l.backend.(Grouper)
-		l.readCommitter, _ = l.backend.(ReadCommitter)
 		if engine == Epoll {
 			l.ring.bell.close()
 		}

@@ -109,6 +109,10 @@ func (l *toyLoop) Expect(inputs []netio.Input) {
 
 func (l *toyLoop) InputRoom(netio.Session) []byte { return l.room }
 
+func (l *toyLoop) Collect(s netio.Session, data []byte) { s.Feed(data) }
+func (l *toyLoop) RunRound() bool                       { return false }
+func (l *toyLoop) SetFD(netio.Session, int)             {}
+
 func (l *toyLoop) PrepareCommit() {}
 
 func (l *toyLoop) Commit(wait bool) netio.Ticket {

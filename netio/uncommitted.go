@@ -15,7 +15,7 @@ type replyKind uint8
 
 const (
 	replyNoData replyKind = iota // none
-	replyRead                    // ReadCommitter.CommitReads; the reply leaves also if that fails
+	replyRead                    // Loop.CommitReads; the reply leaves also if that fails
 	replyWrite                   // Loop.Commit
 )
 
@@ -33,11 +33,11 @@ func (c *Conn) Uncommitted() int { return c.uncommittedBytes }
 
 // commit asks the backend when replies of a kind may leave.
 func (l *loop) commit(kind replyKind) Ticket {
-	switch {
-	case kind == replyNoData:
+	switch kind {
+	case replyNoData:
 		return Now
-	case kind == replyRead && l.readCommitter != nil:
-		return l.readCommitter.CommitReads()
+	case replyRead:
+		return l.backend.CommitReads()
 	}
 	return l.backend.Commit(false)
 }

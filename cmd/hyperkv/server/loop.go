@@ -96,19 +96,13 @@ func (l *eventLoop) Expect(inputs []netio.Input) {
 	l.PrefetchExpected()
 }
 
-var (
-	_ netio.Grouper    = (*eventLoop)(nil)
-	_ netio.RoomGiver  = (*eventLoop)(nil)
-	_ netio.Renumberer = (*eventLoop)(nil)
-)
-
-// InputRoom implements netio.RoomGiver.
+// InputRoom implements netio.Loop.
 func (l *eventLoop) InputRoom(s netio.Session) []byte { return l.Loop.InputRoom(s.(*engine.Session)) }
 
-// SetFD implements netio.Renumberer.
+// SetFD implements netio.Loop.
 func (l *eventLoop) SetFD(s netio.Session, fd int) { l.Loop.SetFD(s.(*engine.Session), fd) }
 
-// Collect implements netio.Grouper.
+// Collect implements netio.Loop.
 func (l *eventLoop) Collect(s netio.Session, data []byte) { s.(*engine.Session).Collect(data) }
 
 // Leave implements netio.Loop.
@@ -133,7 +127,7 @@ func (l *eventLoop) PrepareCommit() { l.data.PrepareCommit() }
 // Commit implements netio.Loop.
 func (l *eventLoop) Commit(wait bool) netio.Ticket { return l.hold(netio.Ticket(l.data.Commit(wait))) }
 
-// CommitReads implements netio.ReadCommitter.
+// CommitReads implements netio.Loop.
 func (l *eventLoop) CommitReads() netio.Ticket { return l.hold(netio.Ticket(l.data.CommitReads())) }
 
 // hold makes sure that the loop is woken for a ticket.

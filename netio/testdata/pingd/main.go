@@ -36,6 +36,11 @@ func (loop) PrepareCommit()                            {}
 func (loop) Woken()                                    {}
 func (loop) Leave(netio.Session, netio.Loop) bool      { return true }
 func (loop) Arrive(netio.Session, *netio.Conn)         {}
+func (loop) SetFD(netio.Session, int)                  {}
+func (loop) InputRoom(netio.Session) []byte            { return nil }
+func (loop) Collect(s netio.Session, data []byte)      { s.Feed(data) }
+func (loop) RunRound() bool                            { return false }
+func (loop) CommitReads() netio.Ticket                 { return netio.Now }
 func (loop) Tick(time.Time)                            {}
 
 type session struct {
