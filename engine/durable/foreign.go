@@ -116,7 +116,7 @@ func (d *Data) adoptIfEmpty() error {
 		return nil
 	}
 	options := d.journalOptions()
-	options.Disk, options.Player = disk.Reading{}, newSkipper
+	options.Disk, options.Player = disk.Reading{}, journal.IdlePlayer
 	if found, err := journal.Replay(options); err != nil || found.Units > 0 {
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"hyperkv/engine"
+	"hyperkv/internal/backoff"
 	"hyperkv/internal/diskspace"
-	"hyperkv/internal/effect"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"
 	"hyperkv/persist/journal"
@@ -54,7 +54,7 @@ const retryPauseMax = time.Minute
 func (r *retry) due() bool { return !time.Now().Before(r.at) }
 
 func (r *retry) postpone() {
-	r.pause = min(max(2*r.pause, retryAfter), retryPauseMax)
+	r.pause = backoff.Double(r.pause, retryAfter, retryPauseMax)
 	r.at = time.Now().Add(r.pause)
 }
 
@@ -87,17 +87,10 @@ func (d *Data) hasRoom(bytes int64) bool {
 	return !diskspace.Exhausted(err)
 }
 
-// skipper is the journal.Player for records that the dataset has already.
-type skipper struct{}
-
-func newSkipper(int, int, bool) journal.Player { return skipper{} }
-
-func (skipper) Play([]effect.Effect, bool) error { return nil }
-
 // openReplayed opens the journal behind a basis without replaying it.
 func (d *Data) openReplayed(b *Basis) (*journal.Journal, error) {
 	options := d.journalOptions()
-	options.Player = newSkipper
+	options.Player = journal.IdlePlayer
 	if _, err := b.Journal(&options); err != nil {
 		return nil, err
 	}

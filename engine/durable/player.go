@@ -41,7 +41,7 @@ func (p *player) Play(effects []effect.Effect, shared bool) error {
 	return nil
 }
 
-// PlayStep implements journal.CursorPlayer, for an engine with a backend.
+// PlayStep implements journal.Player, for an engine with a backend.
 func (p *player) PlayStep(effects []effect.Effect, shared bool, step journal.Step) error {
 	for _, e := range effects {
 		for _, arg := range e.Args {
@@ -61,7 +61,7 @@ func (p *player) PlayStep(effects []effect.Effect, shared bool, step journal.Ste
 	return nil
 }
 
-// SkipRejected implements journal.GapPlayer.
+// SkipRejected implements journal.Player.
 func (p *player) SkipRejected(skipped func()) { p.skipped = skipped }
 
 func (p *player) replay(database int, args [][]byte, shared bool) error {
@@ -77,7 +77,7 @@ func (p *player) replay(database int, args [][]byte, shared bool) error {
 	return nil
 }
 
-// Finish implements journal.Finisher.
+// Finish implements journal.Player.
 func (p *player) Finish() error { return p.play(false) }
 
 // play plays the gathered units, in runs whose values fit into the budget.

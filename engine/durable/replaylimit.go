@@ -34,7 +34,7 @@ func (d *Data) replayCursor(options journal.Options) *journal.Cursor {
 // openWithinLimit is journal.Open by steps 1 and 2. It returns errNoRoomToOpen only if it has replayed nothing.
 func (d *Data) openWithinLimit(options journal.Options, cursor *journal.Cursor) (*journal.Journal, journal.Recovery, error) {
 	unplayed := options
-	unplayed.Player, unplayed.Resumable = newSkipper, true
+	unplayed.Player, unplayed.Resumable = journal.IdlePlayer, true
 	unplayed.Progress = func(int) error { return options.Progress(0) }
 	j, found, err := journal.Open(unplayed)
 	if diskspace.Exhausted(err) {

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-
-	"hyperkv/internal/effect"
 )
 
 // A Cursor is the position of a running replay. A checkpoint can store that position with the dataset, and a later replay
@@ -14,7 +12,7 @@ import (
 //
 //  1. Open makes the logs and the ends of their replay durable. Before that, a crash could take records that were played.
 //     It needs Options.Resumable.
-//  2. Replay gets the Cursor in its options, and gives each CursorPlayer a Step with each unit.
+//  2. Replay gets the Cursor in its options, and gives each Player a Step with each unit.
 //  3. The player applies the unit inside Step.Apply, which advances the position. A joint unit advances all its logs at once.
 //  4. Pause waits until no unit is being applied, and returns the position. No unit begins until Resume.
 //
@@ -48,12 +46,6 @@ func (p *Position) clone() *Position {
 		return nil
 	}
 	return &Position{Identity: p.Identity, Generation: p.Generation, Next: slices.Clone(p.Next)}
-}
-
-// A CursorPlayer is a Player that can follow a Cursor.
-type CursorPlayer interface {
-	// PlayStep takes the place of Play in a replay with a Cursor. The player calls step.Apply once, at the latest in Finish.
-	PlayStep(effects []effect.Effect, shared bool, step Step) error
 }
 
 // A Step advances a Cursor over one unit, or over one part of a split unit. The zero Step has no Cursor.

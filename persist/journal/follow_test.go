@@ -21,7 +21,7 @@ type counter struct{ units atomic.Int64 }
 func (c *counter) Play([]effect.Effect, bool) error { c.units.Add(1); return nil }
 
 func (c *counter) options(dir string) Options {
-	return Options{Disk: disk.OS{}, Dir: dir, Shards: 2, SegmentBytes: 4 << 10, Player: func(int, int, bool) Player { return c }}
+	return Options{Disk: disk.OS{}, Dir: dir, Shards: 2, SegmentBytes: 4 << 10, Player: func(int, int, bool) Player { return PlayFunc(c.Play) }}
 }
 
 func followed(t *testing.T, h Hold) (*Journal, string) {

@@ -3,7 +3,7 @@ package journal
 import "slices"
 
 // MarkGap marks the first generation that is replayed behind the snapshot of the options as one that has lost records,
-// so that a GapPlayer skips rejected effects from there on. It is for repairs of older versions, which left no mark.
+// so that a Player skips rejected effects from there on. It is for repairs of older versions, which left no mark.
 // Nobody may be using the journal.
 func MarkGap(o Options) error {
 	m, err := readMeta(o.Disk, o.Dir)

@@ -85,17 +85,41 @@ type Options struct {
 
 const shardsMax = 1 << 12
 
-// A Finisher is a Player that may put off units of its own log. Finish repeats them: it is called before the log meets
-// others, and at its end.
-type Finisher interface {
-	Finish() error
-}
-
 // A Player repeats what was recorded. It is used by one goroutine at a time.
 type Player interface {
 	// Play repeats a unit, or the player's part of a split unit. shared says that the effects concern
 	// several shards, and not only the player's. The effects are borrowed.
 	Play(effects []effect.Effect, shared bool) error
+	// PlayStep takes the place of Play in a replay with a Cursor. The player calls step.Apply once, at the latest in Finish.
+	PlayStep(effects []effect.Effect, shared bool, step Step) error
+	// Finish repeats the units of its own log that the player has put off. It is called before the log meets others, and at
+	// its end.
+	Finish() error
+	// SkipRejected makes the player call skipped, and go on, for each effect that the dataset rejects. It is called behind a gap:
+	// when a repair cuts off a log of a generation that later generations have built on, their effects may need keys that are lost.
+	SkipRejected(skipped func())
+}
+
+// A PlayFunc is the Play of a Player that has no dataset: it puts nothing off, and rejects nothing.
+type PlayFunc func(effects []effect.Effect, shared bool) error
+
+// Play implements Player.
+func (f PlayFunc) Play(effects []effect.Effect, shared bool) error { return f(effects, shared) }
+
+// PlayStep implements Player.
+func (f PlayFunc) PlayStep(effects []effect.Effect, shared bool, step Step) error {
+	return step.Apply(func() error { return f(effects, shared) })
+}
+
+// Finish implements Player.
+func (PlayFunc) Finish() error { return nil }
+
+// SkipRejected implements Player.
+func (PlayFunc) SkipRejected(func()) {}
+
+// IdlePlayer is the Options.Player of a caller that only wants the logs read.
+func IdlePlayer(int, int, bool) Player {
+	return PlayFunc(func([]effect.Effect, bool) error { return nil })
 }
 
 // A Journal is the logs of all shards. The methods that record belong to the holders of the turns of the

@@ -33,7 +33,7 @@ type worldPlayer struct {
 	log int
 }
 
-func (w *world) player(log, _ int, _ bool) Player { return &worldPlayer{w, log} }
+func (w *world) player(log, _ int, _ bool) Player { return PlayFunc((&worldPlayer{w, log}).Play) }
 
 // A unit of these tests has one effect for each of its shards, with its number, the
 // shard and how many shards there are.

@@ -38,7 +38,7 @@ const longRecordBytes, longRecordLogs, longRecordRounds = 200 << 10, 16, 4
 // replayLongRecords gives each log long units with the shards that others names, and replays them with memory for two.
 func replayLongRecords(t *testing.T, others func(log, round int) []int) *overlapWatcher {
 	w := new(overlapWatcher)
-	o := Options{Disk: disk.OS{}, Dir: t.TempDir(), Shards: longRecordLogs, Player: func(int, int, bool) Player { return w }}
+	o := Options{Disk: disk.OS{}, Dir: t.TempDir(), Shards: longRecordLogs, Player: func(int, int, bool) Player { return PlayFunc(w.Play) }}
 	j, _, err := Open(o)
 	must(t, err)
 	for round := range longRecordRounds {

@@ -34,7 +34,7 @@ type Recovery struct {
 	Staged int
 	// Dropped lists the logs that were replayed only up to a unit that was left out.
 	Dropped []DroppedTail
-	// Skipped counts the effects that did not fit the dataset behind a gap: see GapPlayer.
+	// Skipped counts the effects that did not fit the dataset behind a gap: see Player.SkipRejected.
 	Skipped uint64
 }
 
@@ -362,8 +362,8 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 		} else if !g.Linked {
 			p.meet = meet
 		}
-		if player, can := p.player.(GapPlayer); can && rules.behindGap {
-			player.SkipRejected(func() { p.skipped++ })
+		if rules.behindGap {
+			p.player.SkipRejected(func() { p.skipped++ })
 		}
 		o := j.begun(g, i)
 		o.Copies, o.AsRepaired, p.loan = copies[i], rules.endsAtDamage, o.Loan
@@ -382,11 +382,11 @@ func (j *Journal) play(g generation, rules replayRules, open bool, found *Recove
 		case err == nil && ends != nil && read.Last < ends[i]:
 			err = fmt.Errorf("log %d in %s has become shorter while it was read", i, o.Dir)
 		case err == nil:
-			if err = p.finish(); err == nil {
+			if err = p.player.Finish(); err == nil {
 				err = covers(g, i, from[i], &read)
 			}
 		case errors.As(err, &damage) && rules.endsAtDamage:
-			err = p.finish()
+			err = p.player.Finish()
 		case errors.As(err, &damage) && read.Segments == 0 && damage.LSN == 1 && from[i] > 1:
 			// The log did not begin there any more, and which file was its first is not known.
 			damage.Path, damage.LSN = filepath.Join(o.Dir, wal.FilePrefix(i)+"*.log"), from[i]
@@ -451,7 +451,7 @@ type part struct {
 	places    []place
 	units     uint64
 	effects   uint64
-	skipped   uint64 // effects: see GapPlayer
+	skipped   uint64 // effects: see Player.SkipRejected
 	// dropped counts the units from the LSN droppedFrom on, where the log was cut.
 	dropped, droppedFrom uint64
 }
@@ -528,14 +528,7 @@ func (p *part) replayLinked(r wal.Record) error {
 // prepareToWait is called before the log waits for others, which may need memory to get there.
 func (p *part) prepareToWait() error {
 	p.loan.Forgive()
-	return p.finish()
-}
-
-func (p *part) finish() error {
-	if f, is := p.player.(Finisher); is {
-		return f.Finish()
-	}
-	return nil
+	return p.player.Finish()
 }
 
 // play plays the record with an LSN. markers are the other records of a joint unit.
@@ -547,7 +540,7 @@ func (p *part) play(d *decoder, shared bool, lsn uint64, markers []place) error 
 	p.units++
 	p.effects += uint64(len(effects))
 	if p.cursor != nil {
-		return p.player.(CursorPlayer).PlayStep(effects, shared, Step{p.cursor, place{p.log, lsn}, markers})
+		return p.player.PlayStep(effects, shared, Step{p.cursor, place{p.log, lsn}, markers})
 	}
 	return p.player.Play(effects, shared)
 }

@@ -17,13 +17,6 @@ type replayRules struct {
 	endsAtDamage bool
 }
 
-// A GapPlayer is a Player that can go on behind a gap. When a repair cuts off a log of a generation that later
-// generations have built on, their effects may need keys that are lost.
-type GapPlayer interface {
-	// SkipRejected makes Play and Finish call skipped, and go on, for each effect that the dataset rejects.
-	SkipRejected(skipped func())
-}
-
 // rules returns the rules for the generation at an index of m.
 func (o *Options) rules(m *meta, index int) replayRules {
 	return replayRules{

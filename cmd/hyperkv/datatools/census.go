@@ -34,7 +34,7 @@ func censusOf(meter *progress.Meter, dir string, start expectedStart) (Census, e
 	c := checker{meter: meter, dir: dir, disk: disk.Reading{}}
 	var log logCensus
 	o := c.journalOptions()
-	o.Player = func(int, int, bool) journal.Player { return &log }
+	o.Player = func(int, int, bool) journal.Player { return journal.PlayFunc(log.Play) }
 	_, err := start.basis.Journal(&o)
 	if err == nil {
 		_, err = journal.Replay(o)
@@ -59,7 +59,7 @@ func censusOf(meter *progress.Meter, dir string, start expectedStart) (Census, e
 	return census, err
 }
 
-// A logCensus is a journal.Player that bounds what a log does to the number of keys. Safe for concurrent use.
+// A logCensus bounds what a log does to the number of keys. Safe for concurrent use.
 type logCensus struct {
 	wrote, flushed atomic.Bool
 	words          atomic.Uint64 // without a flush, an effect removes no more keys than it has words

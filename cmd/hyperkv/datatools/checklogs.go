@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"hyperkv/internal/effect"
 	"hyperkv/internal/origin"
 	"hyperkv/internal/quantity"
 	"hyperkv/persist/datadir"
@@ -132,10 +131,5 @@ func (c *checker) describeDamage(r *journal.LogReport) string {
 
 func (c *checker) journalOptions() journal.Options {
 	return journal.Options{Disk: c.disk, Dir: c.folder(datadir.Journal), Boot: disk.Boot(c.folder(datadir.Journal)), Shards: 1,
-		Player: func(int, int, bool) journal.Player { return idlePlayer{} }}
+		Player: journal.IdlePlayer}
 }
-
-// idlePlayer is a journal.Player that does nothing: the journal counts.
-type idlePlayer struct{}
-
-func (idlePlayer) Play([]effect.Effect, bool) error { return nil }

@@ -66,7 +66,7 @@ func (c *databaseCounter) need(databases int) {
 	c.needed = max(c.needed, min(databases, databasesMax))
 }
 
-// Play implements journal.Player.
+// Play is a journal.PlayFunc.
 func (c *databaseCounter) Play(effects []effect.Effect, _ bool) error {
 	needed := 0
 	for _, effect := range effects {

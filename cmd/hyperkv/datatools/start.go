@@ -27,7 +27,7 @@ func (c *checker) expectStart() (start expectedStart) {
 		databases.needed = c.snapshotDatabases[m.Number]
 	}
 	o := c.journalOptions()
-	o.Player = func(int, int, bool) journal.Player { return databases }
+	o.Player = func(int, int, bool) journal.Player { return journal.PlayFunc(databases.Play) }
 	if _, start.err = start.basis.Journal(&o); start.err == nil {
 		start.repeated, start.err = journal.Replay(o)
 		start.err = start.basis.Explain(c.dir, start.err)
