@@ -78,7 +78,7 @@ func (c *redisCluster) Copy(ctx context.Context, t Target) error {
 
 // librariesOnce passes over those that another primary has had.
 type librariesOnce struct {
-	IndexTarget
+	Target
 	seen map[string]string // by name
 }
 
@@ -87,7 +87,7 @@ func (l librariesOnce) Library(source []byte) error {
 	switch before, seen := l.seen[name]; {
 	case !seen:
 		l.seen[name] = string(source)
-		return l.IndexTarget.Library(source)
+		return l.Target.Library(source)
 	case before != string(source):
 		return fmt.Errorf("the primaries have different libraries of functions named %q", name)
 	}

@@ -7,30 +7,13 @@ import (
 	"hyperkv/resp"
 )
 
-// An IndexTarget is a Target that also takes the definitions of search indexes and dictionaries. A server that refuses a definition goes on without
-// it, since all keys are there.
-type IndexTarget interface {
-	Target
-	Index(x rdb.Index) error
-}
-
-var _ = []IndexTarget{(*RDBFile)(nil), (*RESP)(nil), (*JSON)(nil), (*Server)(nil), (*Spread)(nil), (*Cluster)(nil)}
-
-// IndexTaker returns the Index of an IndexTarget. For another Target the function does nothing.
-func IndexTaker(t Target) func(rdb.Index) error {
-	if taker, takesIndexes := t.(IndexTarget); takesIndexes {
-		return taker.Index
-	}
-	return func(rdb.Index) error { return nil }
-}
-
-// Index implements IndexTarget. Redis passes over the definition.
+// Index implements Target. Redis passes over the definition.
 func (t *RDBFile) Index(x rdb.Index) error {
 	t.file.Index(x)
 	return nil
 }
 
-// Index implements IndexTarget.
+// Index implements Target.
 func (t *RESP) Index(x rdb.Index) error {
 	t.database = x.Database
 	commands := encode([]byte("SELECT"), number(int64(x.Database)))
@@ -40,7 +23,7 @@ func (t *RESP) Index(x rdb.Index) error {
 	return t.write(commands)
 }
 
-// Index implements IndexTarget.
+// Index implements Target.
 func (t *JSON) Index(x rdb.Index) error {
 	l := &t.line
 	list := func(head string, count int, item func(i int)) {
@@ -71,7 +54,7 @@ func (t *JSON) Index(x rdb.Index) error {
 	return l.err
 }
 
-// Index implements IndexTarget.
+// Index implements Target.
 func (s *Server) Index(x rdb.Index) error {
 	refusal, err := s.createIndex(x, s.replace, s.sameIndex)
 	if refusal != nil {
@@ -113,10 +96,10 @@ func (s *Server) createIndex(x rdb.Index, replace bool, same func(rdb.Index, res
 	return v.Err(), err
 }
 
-// Index implements IndexTarget.
+// Index implements Target.
 func (t *Spread) Index(x rdb.Index) error { return t.servers[0].Index(x) }
 
-// Index implements IndexTarget. One node makes an index for all, also in a Redis Cluster.
+// Index implements Target. One node makes an index for all, also in a Redis Cluster.
 func (t *Cluster) Index(x rdb.Index) error {
 	return t.insist(func() error {
 		s, err := t.server(t.survey.self().host)
@@ -145,5 +128,5 @@ func (o indexesOnce) Index(x rdb.Index) error {
 		return nil
 	}
 	o.seen[key] = true
-	return IndexTaker(o.Target)(x)
+	return o.Target.Index(x)
 }

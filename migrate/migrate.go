@@ -21,6 +21,9 @@ type Target interface {
 	Key(k *rdb.Key, raw []byte) error
 	// Library takes the source of a library of functions.
 	Library(source []byte) error
+	// Index takes the definition of a search index or a dictionary. A server that refuses a definition goes on without it, since
+	// all keys are there.
+	Index(x rdb.Index) error
 	// End returns when everything has arrived. After an error of any method it is not called.
 	End() error
 }
@@ -36,7 +39,7 @@ func (s RDB) copyFrom(ctx context.Context, src io.Reader, t Target) error {
 }
 
 func copyFile(ctx context.Context, f *rdb.File, t Target) error {
-	f.Function, f.Index = t.Library, IndexTaker(t)
+	f.Function, f.Index = t.Library, t.Index
 	if out, isFile := t.(*RDBFile); isFile {
 		f.SiteCopy = func() { out.file.Aux(rdb.AuxSiteCopy, "yes") }
 	}
@@ -85,6 +88,9 @@ func (Nowhere) Key(*rdb.Key, []byte) error { return nil }
 
 // Library implements Target.
 func (Nowhere) Library([]byte) error { return nil }
+
+// Index implements Target.
+func (Nowhere) Index(rdb.Index) error { return nil }
 
 // End implements Target.
 func (Nowhere) End() error { return nil }

@@ -161,8 +161,9 @@ func (n naming) Key(k *rdb.Key, _ []byte) error {
 	*n.seen = append(*n.seen, string(k.Name))
 	return nil
 }
-func (n naming) Library([]byte) error { return nil }
-func (n naming) End() error           { return nil }
+func (n naming) Index(rdb.Index) error { return nil }
+func (n naming) Library([]byte) error  { return nil }
+func (n naming) End() error            { return nil }
 
 // answering is a server that answers bytes as they come with what it was told to, one answer
 // after the other.

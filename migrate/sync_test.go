@@ -142,5 +142,6 @@ func (c counting) Key(*rdb.Key, []byte) error {
 	*c.keys++
 	return nil
 }
-func (c counting) Library([]byte) error { return nil }
-func (c counting) End() error           { return nil }
+func (c counting) Index(rdb.Index) error { return nil }
+func (c counting) Library([]byte) error  { return nil }
+func (c counting) End() error            { return nil }

@@ -31,7 +31,7 @@ type Access struct {
 
 // A Console is an http.Handler. Safe for concurrent use.
 type Console struct {
-	server    Inspector
+	server    Server
 	hosts     []string // as hostName has them
 	sessions  sessions
 	failures  failures
@@ -44,11 +44,7 @@ type Console struct {
 // New returns the console of a server, for browsers that know it by an IP address, as localhost, or by one of
 // these names.
 func New(server Server, hosts []string) *Console {
-	inspector, ok := server.(Inspector)
-	if !ok {
-		inspector = noInspector{server}
-	}
-	c := &Console{server: inspector, recorder: watch.StartRecorder(inspector.Counters), transfers: make(chan struct{}, transfersMax)}
+	c := &Console{server: server, recorder: watch.StartRecorder(server.Counters), transfers: make(chan struct{}, transfersMax)}
 	for _, host := range hosts {
 		c.hosts = append(c.hosts, hostName(host))
 	}

@@ -9,7 +9,7 @@
 //
 // The console has no permissions of its own. A session runs commands on ordinary connections, logged in as its user and
 // with the browser's address, which never count as local connections. Other nodes of a cluster are reached as a forwarded
-// command is, for the same user. What no command answers, such as the origin of a setting, comes from the Inspector, after the
+// command is, for the same user. What no command answers, such as the origin of a setting, comes from the Server, after the
 // permission checks in reports.go.
 //
 // The admin port may be reachable for people who cannot reach the data port. So admit in guard.go decides who gets a

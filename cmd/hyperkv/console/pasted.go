@@ -56,7 +56,7 @@ func (s *session) splitCommands(_ context.Context, q pastedText) (pastedCommands
 	return splitText(q, s.isCommand)
 }
 
-// isCommand reports whether the server has a command, whether or not the user may run it. A server that does not tell may have any.
+// isCommand reports whether the server has a command, whether or not the user may run it.
 func (s *session) isCommand(name string) bool {
 	err := s.console.server.Refusal(s.who.user, name)
 	return err == nil || !strings.HasPrefix(err.Error(), "ERR unknown command")

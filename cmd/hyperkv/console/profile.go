@@ -9,12 +9,6 @@ import (
 // listedDatabasesMax bounds the databases that the page offers.
 const listedDatabasesMax = 1024
 
-// A confiner is a Server whose users may be confined to databases.
-type confiner interface {
-	// UserDatabases returns the databases of a user in ascending order. confined is false if the user may use all.
-	UserDatabases(user string) (databases []int, confined bool)
-}
-
 // A profile is what the page needs to know of its user, to begin where the user has permissions.
 type profile struct {
 	User string `json:"user"`
@@ -25,18 +19,13 @@ type profile struct {
 }
 
 func (s *session) profile(context.Context, struct{}) (profile, error) {
-	_, plain := s.console.server.(noInspector)
-	return profile{watch.Printable(s.who.user), s.databases(), plain || s.allows("INFO")}, nil
+	return profile{watch.Printable(s.who.user), s.databases(), s.allows("INFO")}, nil
 }
 
 // databases returns those that the user may use, or else database 0.
 func (s *session) databases() (usable []int) {
 	count := s.console.server.Databases()
-	var own []int
-	var confined bool
-	if server, ok := s.console.server.(confiner); ok {
-		own, confined = server.UserDatabases(s.who.user)
-	}
+	own, confined := s.console.server.UserDatabases(s.who.user)
 	if !confined {
 		for n := range min(count, listedDatabasesMax) {
 			usable = append(usable, n)

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"net"
-	"net/http"
 
 	"hyperkv/cmd/hyperkv/watch"
 	"hyperkv/internal/client"
@@ -17,14 +16,10 @@ type Server interface {
 	// Verify reports whether a user could log in now, without noting the attempt anywhere.
 	Verify(user, password string) (accepted, needsPassword bool)
 	Access() Access
-}
-
-// An Inspector is a Server that also tells what no command answers. The console of any other Server has the
-// overview and the command line, and refuses the requests that need an Inspector.
-type Inspector interface {
-	Server
 	// Refusal returns why a user may not run a command, or nil. The question is not noted in the ACL log.
 	Refusal(user string, args ...string) error
+	// UserDatabases returns the databases of a user in ascending order. confined is false if the user may use all.
+	UserDatabases(user string) (databases []int, confined bool)
 
 	Databases() int
 	// Site reports whether the server takes part in active-active replication.
@@ -42,28 +37,6 @@ type Inspector interface {
 	Files() watch.Files
 	// Examine runs the doctor's checks as a user.
 	Examine(ctx context.Context, user, password string) ([]Finding, error)
-}
-
-// noInspector stands in for the Inspector that a Server lacks.
-type noInspector struct{ Server }
-
-var errNoInspector = refusal{http.StatusNotImplemented, "This server offers only the overview and the command line."}
-
-func (noInspector) Refusal(string, ...string) error { return errNoInspector }
-func (noInspector) Databases() int                  { return 1 }
-func (noInspector) Site() bool                      { return false }
-func (noInspector) Cluster() *topology.Status       { return nil }
-func (noInspector) Locate([]byte) (int, int)        { return 0, 0 }
-func (noInspector) Counters() (string, []byte)      { return "", nil }
-func (noInspector) Settings() []Setting             { return nil }
-func (noInspector) Files() watch.Files              { return watch.Files{} }
-
-func (noInspector) ConnectNode(context.Context, string, string, int) (*client.Conn, error) {
-	return nil, errNoInspector
-}
-
-func (noInspector) Examine(context.Context, string, string) ([]Finding, error) {
-	return nil, errNoInspector
 }
 
 // A Setting is a value of the configuration, and where the value came from.

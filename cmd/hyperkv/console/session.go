@@ -104,9 +104,6 @@ func (s *session) allows(args ...string) bool {
 // withClient gives a function connections of its own, which end with the request or with the session.
 func withClient[Request, Answer any](f func(*browse.Client, Request) (Answer, error)) func(*session, context.Context, Request) (Answer, error) {
 	return func(s *session, ctx context.Context, q Request) (none Answer, err error) {
-		if _, plain := s.console.server.(noInspector); plain {
-			return none, errNoInspector
-		}
 		ctx, cancel := context.WithTimeout(ctx, clientTimeMax)
 		defer cancel()
 		defer context.AfterFunc(s.ctx, cancel)()

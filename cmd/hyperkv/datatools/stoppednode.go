@@ -57,7 +57,7 @@ func (n StoppedNode) Notes() (notes []string) {
 func (n StoppedNode) Copy(ctx context.Context, t migrate.Target) error {
 	now := time.Now().UnixMilli()
 	return n.Write(ctx, func(piece []byte) error {
-		body := rdb.Body{Reader: rdb.NewBytesReader(piece), Function: t.Library, Index: migrate.IndexTaker(t)}
+		body := rdb.Body{Reader: rdb.NewBytesReader(piece), Function: t.Library, Index: t.Index}
 		for {
 			k, err := body.Next()
 			if k == nil {

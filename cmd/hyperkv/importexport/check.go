@@ -113,7 +113,7 @@ func (s *datasetCheck) Library(source []byte) error {
 	return err
 }
 
-// Index implements migrate.IndexTarget.
+// Index implements migrate.Target.
 func (s *datasetCheck) Index(x rdb.Index) error {
 	if s.unsupported == nil {
 		return nil

@@ -131,7 +131,7 @@ func Import(ctx context.Context, o ImportOptions) error {
 
 // A destination is a server or a cluster.
 type destination interface {
-	migrate.IndexTarget
+	migrate.Target
 	Left() []migrate.Left
 	Unflushed() error
 	Close()

@@ -211,7 +211,7 @@ func (r *jsonRecord) handDefinition(x rdb.Index, words []lexicon.Pair) (_ func(m
 	}
 	x.Database = int(r.Database)
 	x.Words, err = x.Words.With(words)
-	return func(t migrate.Target) error { return migrate.IndexTaker(t)(x) }, err
+	return func(t migrate.Target) error { return t.Index(x) }, err
 }
 
 // A lineCounter knows the lines of what has been read through it.

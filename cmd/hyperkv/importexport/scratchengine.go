@@ -35,7 +35,7 @@ type handOver struct {
 func (h *handOver) Write(_ int, b snapshot.Block) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	body := rdb.Body{Reader: rdb.NewBytesReader(b.Bytes), Function: h.target.Library, Index: migrate.IndexTaker(h.target)}
+	body := rdb.Body{Reader: rdb.NewBytesReader(b.Bytes), Function: h.target.Library, Index: h.target.Index}
 	for {
 		k, err := body.Next()
 		if k == nil || err != nil {

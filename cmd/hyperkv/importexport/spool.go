@@ -73,12 +73,12 @@ func (s *spool) Library(source []byte) error {
 	return s.next.Library(source)
 }
 
-// Index implements migrate.IndexTarget.
+// Index implements migrate.Target.
 func (s *spool) Index(x rdb.Index) error {
 	if err := s.encoder.Encode(&spooled{Index: x.Record()}); err != nil {
 		return spoolError(err)
 	}
-	return migrate.IndexTaker(s.next)(x)
+	return s.next.Index(x)
 }
 
 // End implements migrate.Target.
@@ -109,7 +109,7 @@ func (s *spool) Copy(ctx context.Context, t migrate.Target) error {
 		if record.Index != nil {
 			var x rdb.Index
 			if x, err = rdb.ParseIndex(record.Index); err == nil {
-				err = migrate.IndexTaker(t)(x)
+				err = t.Index(x)
 			}
 			continue
 		}

@@ -27,11 +27,19 @@ type Server interface {
 	// Loaded is told once the data is there, or why it cannot be; until then clients are
 	// told to wait.
 	Loaded() <-chan error
+	// AwaitCaughtUp returns when a Loaded server has all its data. An error says why the server does not wait for that any longer.
+	AwaitCaughtUp(context.Context) error
 	// Answer asks all that clients need for a sign of life; what it returns is closed when all
 	// have given one.
 	Answer() <-chan struct{}
+	// AnswerWhileStopping is Answer during Shutdown.
+	AnswerWhileStopping() <-chan struct{}
 	// Done is closed when a client has sent SHUTDOWN.
 	Done() <-chan struct{}
+	// Restarts reports whether the server has closed Done in order to be started again.
+	Restarts() bool
+	// PrepareShutdown takes the options of SHUTDOWN for a signal. An error says why the server has to keep running.
+	PrepareShutdown(engine.ShutdownOptions) error
 	// Withdraw has clients sent elsewhere, and goes on serving those that come.
 	Withdraw(ctx context.Context)
 	// Shutdown stops accepting, lets what runs finish, and releases everything.
@@ -93,9 +101,6 @@ func (p Process) Run(ctx context.Context, o config.Options) error {
 	}
 }
 
-// A restarter is a Server that may close Done in order to be started again.
-type restarter interface{ Restarts() bool }
-
 var errRestart = errors.New("the server is to be started again")
 
 // reasonDone is the reason for stopping when the server has closed Done.
@@ -153,7 +158,7 @@ func (p Process) runServer(ctx context.Context, cfg *config.Config, log *logs) e
 
 	systemd := newSupervisor(log.Logger)
 	reason, failed := p.wait(ctx, srv, params, log, systemd)
-	if r, may := srv.(restarter); may && reason == reasonDone && r.Restarts() { // for systemd the service goes on
+	if reason == reasonDone && srv.Restarts() { // for systemd the service goes on
 		log.Debug("stopped for a new start", "err", shutDown(ctx, srv, params))
 		return errRestart
 	}

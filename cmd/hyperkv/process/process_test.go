@@ -32,12 +32,22 @@ type fakeServer struct {
 	log      *slog.Logger
 }
 
-func (*fakeServer) Addresses() []string       { return []string{"127.0.0.1:7000", "/run/x.sock"} }
-func (*fakeServer) Shards() int               { return 3 }
-func (f *fakeServer) Done() <-chan struct{}   { return f.done }
-func (f *fakeServer) Loaded() <-chan error    { return f.loaded }
-func (f *fakeServer) Answer() <-chan struct{} { return f.answers }
-func (*fakeServer) Withdraw(context.Context)  {}
+func (*fakeServer) Addresses() []string                          { return []string{"127.0.0.1:7000", "/run/x.sock"} }
+func (*fakeServer) Shards() int                                  { return 3 }
+func (f *fakeServer) Done() <-chan struct{}                      { return f.done }
+func (f *fakeServer) Loaded() <-chan error                       { return f.loaded }
+func (f *fakeServer) Answer() <-chan struct{}                    { return f.answers }
+func (*fakeServer) Withdraw(context.Context)                     {}
+func (*fakeServer) Restarts() bool                               { return false }
+func (*fakeServer) AwaitCaughtUp(context.Context) error          { return nil }
+func (*fakeServer) PrepareShutdown(engine.ShutdownOptions) error { return nil }
+
+func (*fakeServer) AnswerWhileStopping() <-chan struct{} {
+	answered := make(chan struct{})
+	close(answered)
+	return answered
+}
+
 func (f *fakeServer) Shutdown(context.Context) error {
 	close(f.stopping)
 	<-f.release

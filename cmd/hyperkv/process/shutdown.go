@@ -10,24 +10,15 @@ import (
 	"hyperkv/internal/config"
 )
 
-// A shutdownPreparer is a Server that takes the options of SHUTDOWN for a signal.
-type shutdownPreparer interface {
-	PrepareShutdown(engine.ShutdownOptions) error
-}
-
 // prepareShutdown applies shutdown-on-sigterm or shutdown-on-sigint. An error says why the server has to keep running.
 func prepareShutdown(srv Server, params *config.Params, signal os.Signal) error {
-	preparer, ok := srv.(shutdownPreparer)
-	if !ok {
-		return nil
-	}
 	setting := "shutdown-on-sigint"
 	if signal == syscall.SIGTERM {
 		setting = "shutdown-on-sigterm"
 	}
 	words := strings.Fields(params.String(setting))
 	has := func(word string) bool { return slices.Contains(words, word) }
-	return preparer.PrepareShutdown(engine.ShutdownOptions{
+	return srv.PrepareShutdown(engine.ShutdownOptions{
 		Save: has("save"), NoSave: has("nosave"), Now: has("now"), Failover: has("failover"), Safe: has("safe"), Force: has("force"),
 	})
 }

@@ -77,19 +77,11 @@ func (s *supervisor) reload(do func()) {
 	s.tell(daemon.SdNotifyReady)
 }
 
-// A supervisedServer is a Server that tells more of its start and its stop.
-type supervisedServer interface {
-	// AwaitCaughtUp returns when a Loaded server has all its data. An error says why the server does not wait for that any longer.
-	AwaitCaughtUp(context.Context) error
-	// AnswerWhileStopping is Answer during Shutdown.
-	AnswerWhileStopping() <-chan struct{}
-}
-
 // caughtUp returns a channel that is told when a Loaded server counts as started.
 func caughtUp(ctx context.Context, srv Server) <-chan error {
 	over := make(chan error, 1)
-	if supervised, is := srv.(supervisedServer); is && os.Getenv("NOTIFY_SOCKET") != "" {
-		go func() { over <- supervised.AwaitCaughtUp(ctx) }()
+	if os.Getenv("NOTIFY_SOCKET") != "" {
+		go func() { over <- srv.AwaitCaughtUp(ctx) }()
 	} else {
 		over <- nil
 	}
@@ -112,12 +104,10 @@ func (s *supervisor) stopping(srv Server) (over func()) {
 			case <-end:
 				return
 			}
-			if supervised, is := srv.(supervisedServer); is {
-				select {
-				case <-supervised.AnswerWhileStopping():
-				case <-end:
-					return
-				}
+			select {
+			case <-srv.AnswerWhileStopping():
+			case <-end:
+				return
 			}
 			s.busy("", what)
 			s.alive()

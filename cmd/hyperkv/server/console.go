@@ -26,7 +26,7 @@ type consoleHost struct {
 	latencies    []byte
 }
 
-var _ console.Inspector = (*consoleHost)(nil)
+var _ console.Server = (*consoleHost)(nil)
 
 // Connect implements console.Server.
 func (h *consoleHost) Connect(v console.Visitor) (net.Conn, error) {
