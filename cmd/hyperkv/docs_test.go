@@ -343,27 +343,47 @@ func TestBoundsInPages(t *testing.T) {
 
 // The programs in the pages are the examples that the compiler and the tests know.
 func TestExamplesInPages(t *testing.T) {
-	examples := ""
-	files, err := filepath.Glob("../../engine/embedded/*_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, file := range files {
-		examples += dedent(read(t, file))
-	}
+	examples := dedent(readAll(t, "../../engine/embedded/*_test.go") + readAll(t, "../../shard/crdt/*_test.go") + readAll(t, "../../shard/crdt/*/*_test.go"))
 	blocks := regexp.MustCompile("(?ms)^```go\n(.*?)^```$")
 	seen := 0
-	for _, page := range []string{"../../README.md", "../../docs/embedding.md"} {
+	for _, page := range []string{"../../README.md", "../../docs/embedding.md", "../../docs/crdt.md"} {
 		for _, match := range blocks.FindAllStringSubmatch(read(t, page), -1) {
 			seen++
 			if !strings.Contains(examples, dedent(match[1])) {
-				t.Errorf("%s: no example of engine/embedded says\n%s", page, match[1])
+				t.Errorf("%s: no example of engine/embedded or shard/crdt says\n%s", page, match[1])
 			}
 		}
 	}
 	if seen == 0 {
 		t.Error("no page shows a program")
 	}
+}
+
+func TestNamesForCustomBackends(t *testing.T) {
+	sources := map[string]string{"backend": readAll(t, "../../persist/backend/*.go"), "backendtest": readAll(t, "../../persist/backend/backendtest/*.go")}
+	names := regexp.MustCompile(`\b(backend|backendtest)\.([A-Z]\w*)`).FindAllStringSubmatch(read(t, "../../docs/custom-backend.md"), -1)
+	for _, name := range names {
+		if !regexp.MustCompile(`(?m)^(type|func) ` + name[2] + `\b`).MatchString(sources[name[1]]) {
+			t.Errorf("custom-backend.md shows %s, which does not exist", name[0])
+		}
+	}
+	if len(names) == 0 {
+		t.Error("custom-backend.md shows no name")
+	}
+}
+
+// readAll joins the files that match a pattern.
+func readAll(t *testing.T, pattern string) string {
+	t.Helper()
+	files, err := filepath.Glob(pattern)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all strings.Builder
+	for _, file := range files {
+		all.WriteString(read(t, file))
+	}
+	return all.String()
 }
 
 // dedent leaves out all indentation.

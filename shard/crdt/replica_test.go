@@ -10,16 +10,17 @@ import (
 )
 
 func Example() {
-	a, b := crdt.NewReplica[crdt.Set](1, 2), crdt.NewReplica[crdt.Set](2, 1)
+	a, b := crdt.NewReplica[crdt.Set](1, 2), crdt.NewReplica[crdt.Set](2, 1) // a site, and its peers
 	added := a.Change(0, func(e crdt.Event, s crdt.Set) crdt.Set { return s.Add(e, "milk", "eggs") })
 	_ = b.Apply(added)
 
-	// Apart from each other, one removes what the other adds again.
+	// Concurrently, one removes what the other adds again.
 	a.Change(0, func(e crdt.Event, s crdt.Set) crdt.Set { return s.Remove(e, "milk", "eggs") })
 	b.Change(0, func(e crdt.Event, s crdt.Set) crdt.Set { return s.Add(e, "milk") })
 
 	_ = a.Merge(b.State())
-	fmt.Println(slices.Collect(a.Value().Members))
+	fmt.Println(slices.Collect(a.Value().Members)) // [milk]
+
 	// Output: [milk]
 }
 

@@ -29,8 +29,15 @@ func ExampleEmbedded() {
 
 // A client of go-redis needs one line.
 func ExampleClientFunc() {
+	ctx := context.Background()
 	rdb := redis.NewClient(&redis.Options{Addr: "127.0.0.1:6379"})
 	client := crdtstore.ClientFunc(func(ctx context.Context, args ...any) (any, error) { return rdb.Do(ctx, args...).Result() })
-	cart, err := crdtstore.New[crdt.Set](client, "cart").Get(context.Background(), "cart:7")
+	// For an embedded store: client := crdtstore.Embedded(kv.Do)
+
+	carts := crdtstore.New[crdt.Set](client, "cart") // "cart" names the type
+	cart, err := carts.Update(ctx, "cart:7", func(e crdt.Event, s crdt.Set) crdt.Set { return s.Add(e, "milk") })
+	if err == nil {
+		cart, err = carts.Get(ctx, "cart:7")
+	}
 	fmt.Println(cart.Len(), err)
 }
