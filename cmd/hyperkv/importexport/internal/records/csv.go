@@ -28,7 +28,8 @@ const (
 
 const quotingHint = "If the file's quotes are plain text, as in a database dump, pass --quoting none"
 
-// A csvReader splits a text into rows. encoding/csv reads the text through the csvReader, which bounds the cells of a row.
+// A csvReader splits a text into rows. encoding/csv reads the text through the csvReader, which bounds the cells of a row,
+// and judges its quotes: the library either refuses the quote in 5" disk, or lets one that is never closed swallow all further rows.
 type csvReader struct {
 	lines     *lineReader
 	separator byte
@@ -43,6 +44,8 @@ type csvReader struct {
 type rowText struct {
 	start               Place
 	hasQuoted, inQuotes bool
+	// The current cell began with a quote, or with other text than spaces.
+	isQuoted, isPlain bool
 	// separators counts those outside quotes, and spaced those of them that a space follows.
 	separators, spaced int
 	last               byte
@@ -58,7 +61,7 @@ func newCSVReader(lines *lineReader, separator byte, quoting Quoting) *csvReader
 		return r
 	}
 	r.rows = csv.NewReader(r)
-	r.rows.Comma, r.rows.FieldsPerRecord, r.rows.ReuseRecord = rune(separator), -1, true
+	r.rows.Comma, r.rows.FieldsPerRecord, r.rows.ReuseRecord, r.rows.LazyQuotes = rune(separator), -1, true, true
 	return r
 }
 
@@ -70,12 +73,19 @@ func (r *csvReader) Read(p []byte) (int, error) {
 	}
 	for _, c := range p[:n] {
 		switch {
-		case c == '"' && r.quoting != QuotingNone:
-			s.hasQuoted, s.inQuotes = true, !s.inQuotes
-		case s.inQuotes:
+		case c == '"' && r.quoting != QuotingNone && !s.isPlain:
+			if !s.isQuoted && s.last == ' ' && r.separator != ' ' && !r.rows.TrimLeadingSpace {
+				return 0, s.start.Errorf("cell %d has a space before its opening quote. %s", s.separators+1, quotingHint)
+			}
+			s.hasQuoted, s.isQuoted, s.inQuotes = true, true, !s.inQuotes
+		case s.inQuotes, c == '\n':
 		case c == r.separator:
-			s.separators++
-		case c == ' ' && s.last == r.separator:
+			s.separators, s.isQuoted, s.isPlain = s.separators+1, false, false
+		case s.isQuoted:
+			return 0, s.start.Errorf(`cell %d goes on behind its closing quote: a quote inside quotes is written as "". %s`, s.separators+1, quotingHint)
+		case c != ' ':
+			s.isPlain = true
+		case s.last == r.separator:
 			s.spaced++
 		}
 		s.last = c
@@ -102,7 +112,7 @@ func (r *csvReader) firstRow() (cells []string, start Place, err error) {
 func (r *csvReader) row() (cells []string, start Place, err error) {
 	for {
 		r.lines.size, r.seen = 0, rowText{}
-		if r.cells, err = r.next(); err != nil {
+		if r.cells, err = r.next(); err != nil || r.seen.inQuotes {
 			return nil, r.seen.start, r.explain(err)
 		} else if slices.ContainsFunc(r.cells, isFilled) {
 			return r.cells, r.seen.start, nil
@@ -121,20 +131,16 @@ func (r *csvReader) next() ([]string, error) {
 	return strings.Split(strings.TrimSuffix(line, "\n"), string(rune(r.separator))), err
 }
 
-// explain turns an error of next into a message.
+// explain turns an error of next into a message. Without an error, the text has ended inside quotes.
 func (r *csvReader) explain(err error) error {
-	start, cell := cmp.Or(r.seen.start, r.lines.place), len(r.cells)+1
+	start := cmp.Or(r.seen.start, r.lines.place)
 	switch {
 	case err == errLong && r.seen.inQuotes:
 		return start.Errorf("the row is %w: is a quote not closed? %s", errLong, quotingHint)
 	case err == errLong:
 		return start.Errorf("the row is %w", errLong)
-	case errors.Is(err, csv.ErrBareQuote):
-		return start.Errorf(`cell %d has a quote, but does not begin with one: enclose the cell in quotes, and write a quote inside as "". %s`, cell, quotingHint)
-	case errors.Is(err, csv.ErrQuote) && r.seen.inQuotes && r.lines.isDone:
-		return start.Errorf("the quote that opens cell %d %w. %s", cell, errOpenQuote, quotingHint)
-	case errors.Is(err, csv.ErrQuote):
-		return start.Errorf(`cell %d goes on behind its closing quote: a quote inside quotes is written as "". %s`, cell, quotingHint)
+	case err == nil:
+		return start.Errorf("the quote that opens cell %d %w. %s", r.seen.separators+1, errOpenQuote, quotingHint)
 	}
 	return err
 }

@@ -68,8 +68,6 @@ type lineReader struct {
 	// place is that of the last byte that was read, and isAtEnd reports whether that byte ended its line.
 	place   Place
 	isAtEnd bool
-	// isDone reports whether the decoder has met the end of the text.
-	isDone bool
 	// size counts the bytes of the current record. The caller sets it to 0 before each record.
 	size int
 	// err is errLong, or a failure of the text with its place. It stays nil at the end of the text.
@@ -88,7 +86,7 @@ func (r *lineReader) Read(p []byte) (int, error) {
 		return 0, r.err
 	}
 	_, err := r.text.Peek(1)
-	if r.isDone = err == io.EOF; r.isDone {
+	if err == io.EOF {
 		return 0, err
 	}
 	if r.isAtEnd {
