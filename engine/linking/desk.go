@@ -241,7 +241,7 @@ func (d *Desk) seek(site int) {
 	}
 	p.seeking = true
 	d.site.running.Go(func() {
-		for wait := retryMin; !d.connect(site) && pause(d.ctx, wait); wait = min(2*wait, retryMax) {
+		for wait := retryMin; !d.connect(site) && pause(d.ctx, wait); wait = backoff.Double(wait, retryMin, retryMax) {
 		}
 		d.mu.Lock()
 		defer d.mu.Unlock()

@@ -31,6 +31,8 @@ type rootPlan struct {
 	unseen []member
 	// had are the names of all nodes of that document, if the sender lacks tombstones that are collected here.
 	had map[string]bool
+	// hadSettled says that this site has seen the nodes of the taken document that have no dots.
+	hadSettled bool
 }
 
 // joinRoot joins the root of a document.
@@ -84,7 +86,7 @@ func (k *key) planRoot(in *keyMessage, x *meeting, was, is object.Type) (plan ro
 		plan.taken = theirs
 		if x.whole && was == object.JSON && x.Theirs.Has(c.shownDot) && x.Mine.Has(winner) {
 			if plan.unseen = k.unseenNodes(x.Theirs); x.isApart {
-				plan.had = map[string]bool{}
+				plan.had, plan.hadSettled = map[string]bool{}, winner != ledger.Settled || x.Mine.Covers(x.settled)
 				k.eachNode(func(name []byte) bool {
 					plan.had[string(name)] = true
 					return true
@@ -156,17 +158,18 @@ func (k *key) mergeInside(in *keyMessage, x meeting, plan *rootPlan) (changed bo
 		}
 	}
 	if plan.had != nil {
-		k.removeAgain(plan.had, x.Mine)
+		k.removeAgain(plan, x.Mine)
 	}
 	return k.ran != ran
 }
 
 // removeAgain removes the nodes of a taken document that this site had seen, and no longer had.
-func (k *key) removeAgain(had map[string]bool, seen ledger.Vector) {
+func (k *key) removeAgain(plan *rootPlan, seen ledger.Vector) {
 	var removed [][]byte
+	had := plan.had
 	k.eachNode(func(name []byte) (descends bool) {
 		k.loadMember(name, &k.place)
-		if !had[string(name)] && k.place.Within(seen) {
+		if !had[string(name)] && k.place.Within(seen) && (plan.hadSettled || winnerOf(&k.place) != ledger.Settled) {
 			removed = append(removed, slices.Clone(name))
 		}
 		return had[string(name)] && seen.Has(winnerOf(&k.place))

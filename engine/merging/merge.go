@@ -29,6 +29,8 @@ type meeting struct {
 	// the members that the sender lacks. See joinOwnInParts.
 	spared   *keyMessage
 	joinedTo string
+	// standIn is the dot that settled values are given, 0 unless they need one: see standInFor.
+	standIn ledger.Dot
 	// rejoin is zero unless the partition is taken whole.
 	rejoin
 }
@@ -200,6 +202,9 @@ func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, 
 	}
 	if theirs.IsZero() { // one empty place stands for all that the sender lacks, and the join may write into it
 		theirs = new(ledger.Place)
+	}
+	if x.standIn != 0 && !isInner(member) {
+		x.giveStandIn(mine, theirs)
 	}
 	k.noteRescue(mine, theirs, x)
 	theirs.Settle(k.partition.horizon.Settled, rule)

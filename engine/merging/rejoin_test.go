@@ -518,3 +518,18 @@ func TestSettledValuesThatTheSenderLacksStayAsTheyAre(t *testing.T) {
 		}
 	}
 }
+
+// Site 2 cannot have removed a node that the other site has settled without it.
+func TestSiteThatRanAloneKeepsSettledNodesThatItHasNotSeen(t *testing.T) {
+	w := newWorld(t, 1, 2, "k", "{k}l")
+	two := w.sites[1]
+	w.share(`1 JSON.SET k $ {"a":1,"l":[1]}`, true)
+	backup := len(two.records)
+	two.restart(0) // which ends its links
+	w.share(`1 JSON.SET k $.b 2; 1 JSON.ARRAPPEND k $.l 2`, true)
+	two.restoreTo(backup)
+	w.tells("2 SET {k}l v")
+	w.part(1, func() {})
+	w.tells(`k = {"a":1,"b":2,"l":[1,2]}`)
+	w.finish()
+}

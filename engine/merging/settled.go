@@ -15,6 +15,20 @@ import (
 // A value that was not seen stays in its place beside the site's change, as the older of two concurrent writes. The place is sent on
 // in that form, so all sites agree.
 
+// standInFor returns the oldest dot that is settled. If a pass is cut off, what has arrived is relayed by its dots. So a site that has
+// seen nothing settled gives that dot to each value without one, and drops it again when the pass has brought the sender's horizon.
+func standInFor(settled ledger.Vector) ledger.Dot {
+	return ledger.DotOf(settled[0].Last.Writer(), settled[0].After+1)
+}
+
+// giveStandIn gives that dot to the sender's settled write, if the write is new here or has got the dot in an earlier pass.
+func (x *meeting) giveStandIn(mine, theirs *ledger.Place) {
+	at := slices.IndexFunc(theirs.Writes, isSettled)
+	if at >= 0 && (!x.Mine.Has(x.standIn) || slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool { return w.Dot == x.standIn })) {
+		theirs.Writes[at].Dot = x.standIn
+	}
+}
+
 // takeSettled prepares the join of the text, or of a member, in a transfer.
 func (k *key) takeSettled(name []byte, mine, theirs *ledger.Place, rule ledger.Rule, x *meeting) {
 	if !isInner(name) && k.keepsSettled(mine, theirs, x) {

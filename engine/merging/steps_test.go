@@ -2,6 +2,7 @@ package merging
 
 import (
 	"fmt"
+	"maps"
 	"runtime"
 	"strconv"
 	"strings"
@@ -536,4 +537,41 @@ func TestLargeCollectionOfTheReceiverStaysOutOfOneMerge(t *testing.T) {
 		}
 		w.endHot()
 	}
+}
+
+// The sender is lost twice in the middle of a pass, and returns after the others have collected without it.
+func TestHalfOfAPassWithSettledValuesIsRelayed(t *testing.T) {
+	values := []string{"SET K #", "SET K # PXAT 1800000090000", "INCRBY K #", "HSET K f # g b", "ZINCRBY K # a", "RPUSH K a #", "XADD K 5 f #",
+		`JSON.SET K $ {"a":#,"b":[2,3]}`, "PFADD K #", "SADD K a #", "BF.ADD K #"}
+	w := hotWorld(t, 2)
+	var steps []string
+	for i := range 20 * len(values) {
+		w.keys = append(w.keys, hotKey(i))
+		steps = append(steps, "1 "+strings.NewReplacer("K", hotKey(i), "#", strconv.Itoa(i+1)).Replace(values[i%len(values)]), "1 SET "+hotKey(-i-1)+" "+hotValue)
+	}
+	w.share(strings.Join(steps, "; "), true)
+	want, lost, late := w.agree(), w.sites[0], w.sites[1]
+	late.restoreTo(0)
+	for _, keys := range []int{100, 200} {
+		w.stepUntil(lost, late, keys)
+		w.cut(lost, late)
+	}
+	lost.ask("SET", hotKey(1000), "written meanwhile")
+	third := w.addSite()
+	late.dropped[lost], third.dropped[lost] = true, true
+	for range 2 {
+		w.settle(late, third)
+	}
+	for _, key := range w.keys {
+		if a, b := late.show(key), third.show(key); a != b {
+			w.fail("%s is %s at site 2, and %s at site 3", key, a, b)
+		}
+	}
+	clear(late.dropped)
+	clear(third.dropped)
+	w.exchange(lost, third)
+	if got := w.end(); !maps.Equal(got, want) {
+		w.fail("the keys are %v, want %v", got, want)
+	}
+	w.close()
 }

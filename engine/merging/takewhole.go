@@ -72,6 +72,9 @@ func (in *Inlet) takeWhole(r *ledger.Reader, p *partition, token uint64) error {
 			m.horizon.Stable = nil
 		}
 	}
+	if x.missedSettled && !m.ranges.IsAll() {
+		x.standIn = standInFor(x.settled)
+	}
 	in.joinWhole(r, p, mine, x)
 	if m.ranges.To == ledger.End {
 		if in.endWait(p); !in.refused.partitions.Has(p.number) {
