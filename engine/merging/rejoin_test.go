@@ -533,3 +533,15 @@ func TestSiteThatRanAloneKeepsSettledNodesThatItHasNotSeen(t *testing.T) {
 	w.tells(`k = {"a":1,"b":2,"l":[1,2]}`)
 	w.finish()
 }
+
+func TestRestoredSiteAddsToASettledHyperLogLog(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	two := w.sites[1]
+	w.share("1 PFADD k a", true)
+	backup := len(two.records)
+	two.restart(0) // which ends its links
+	w.share("1 PFADD k b", true)
+	two.restoreTo(backup)
+	w.tells("2 PFADD k c; sync; 1 PFCOUNT k → 3")
+	w.finish()
+}

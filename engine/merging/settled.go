@@ -40,7 +40,9 @@ func (k *key) takeSettled(name []byte, mine, theirs *ledger.Place, rule ledger.R
 	}
 	settled := theirs.SettledPart()
 	hasMet := mine.ShowsAny(x.settled) // this site's change, before
-	if !settled.IsZero() && (hasMet || x.missedSettled && !x.overrules(mine, &settled, rule)) {
+	// A PFADD is a write, but replaces nothing that its site may have missed.
+	missed := x.missedSettled || name == nil && hyperloglog.IsSketch(rule(mine.Writes).Bytes) && !x.Mine.Covers(x.settled)
+	if !settled.IsZero() && (hasMet || missed && !x.overrules(mine, &settled, rule)) {
 		mine.ReplaceSettled(theirs, nil)
 	}
 }
