@@ -76,7 +76,7 @@ uninstall:
 
 # Takes the profile anew; wait for a quiet machine.
 profile:
-	$(GO) test -trimpath ./cmd/hyperkv/server -tags "$(TAGS) $(LMDB_TAG)" -run '^$$' -bench Workloads -cpuprofile $(CURDIR)/$(PROFILE) -o $(BIN).test
+	$(GO) test -trimpath ./internal/tools/server -tags "$(TAGS) $(LMDB_TAG)" -run '^$$' -bench Workloads -cpuprofile $(CURDIR)/$(PROFILE) -o $(BIN).test
 	rm -f $(BIN).test
 
 # .ci/go-test is `go test`, and then prints the steps that were retried.
@@ -158,7 +158,7 @@ test-guest:
 # The NEON kernels, and the floats that sketches store, in an emulator.
 test-arm64:
 	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -vet=asmdecl -exec qemu-aarch64 ./internal/vector
-	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -short -exec qemu-aarch64 -run 'OnEveryProcessor|TestLog|TestTranscripts' ./engine/internal/sketch
+	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -short -exec qemu-aarch64 -run 'OnEveryProcessor|TestLog|TestTranscripts' ./engine/internal/commands/sketch
 
 # Each Fuzz function, briefly. `.ci/fuzz 2m` looks for longer.
 test-fuzz:

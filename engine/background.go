@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/clock"
 	"hyperkv/resp"
 )

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/longcopy"
 	"hyperkv/resp"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 )
 
 // ACLCategories are the categories of a command, without the @: those that its flags imply, that of

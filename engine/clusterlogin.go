@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 )
 
 // An eventSubject is the key that a keyspace event is about. Only a subscriber whose user may read that key is sent the event.

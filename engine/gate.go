@@ -3,7 +3,7 @@ package engine
 import (
 	"math/bits"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/resp"
 )
 

@@ -3,7 +3,7 @@ package engine
 import (
 	"strings"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 )
 
 // A KeyUse is a key among the arguments of a command, with Redis' words for what happens to it.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"hyperkv/engine/internal/tenantshare"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 )
 
 const ownersUnsaved = "a deleted user has lost its function libraries, but only the next snapshot saves that"

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 )
 
 // What a client calls itself and which prefixes it tracks is its memory, and the logs that outlive it keep little.

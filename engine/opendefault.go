@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/config"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )

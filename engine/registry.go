@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/openfiles"
 	"hyperkv/resp"
 )

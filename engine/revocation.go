@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/resp"
 )
 

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"hyperkv/engine/internal/tenantshare"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/clock"
 )
 

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/clock"
 	"hyperkv/shard"
 )

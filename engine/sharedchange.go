@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/engine/internal/tenantshare"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/clock"
 	"hyperkv/resp"
 )

@@ -3,7 +3,7 @@ package engine
 import (
 	"strings"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/clock"
 	"hyperkv/resp"
 	"hyperkv/shard"

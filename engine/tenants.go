@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/engine/internal/tenantshare"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/config"
 	"hyperkv/resp"
 	"hyperkv/shard"

@@ -3,7 +3,7 @@ package engine
 import (
 	"slices"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/shard"
 )
 

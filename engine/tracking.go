@@ -7,7 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/accounts"
 	"hyperkv/shard"
 )

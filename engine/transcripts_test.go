@@ -4,11 +4,11 @@ import (
 	"testing"
 
 	"hyperkv/engine"
-	"hyperkv/engine/bitmap"
-	"hyperkv/engine/connection"
-	"hyperkv/engine/keys"
+	"hyperkv/engine/internal/commands/bitmap"
+	"hyperkv/engine/internal/commands/connection"
+	"hyperkv/engine/internal/commands/keys"
+	text "hyperkv/engine/internal/commands/strings"
 	"hyperkv/engine/server"
-	text "hyperkv/engine/strings"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
 )

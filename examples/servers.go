@@ -11,9 +11,9 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/internal/config"
 	"hyperkv/internal/freeport"
+	"hyperkv/internal/tools/server"
 )
 
 // withServer runs use with a new server, which has a free port and a temporary folder. Your program needs

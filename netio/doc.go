@@ -13,7 +13,7 @@
 //	                             │ 100 ms:   Loop.Tick
 //
 // netio knows no protocol, and of our packages only small tools: it says in Backend, Loop
-// and Session what it needs, and cmd/hyperkv/server connects them.
+// and Session what it needs, and internal/tools/server connects them.
 //
 // A session is never called from inside its own call to a Conn. A write that fails, a Close and a drained buffer are
 // all noted, and reported when the session has returned (loop.settle). Start with Serve in server.go. conn.go says what

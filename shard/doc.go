@@ -110,7 +110,7 @@
 //   - The data is counted exactly.
 //   - Fragmentation is compacted away as fast as eviction creates free slots (tighten.go). Counting the free slots
 //     instead would evict more keys, and so create more free slots.
-//   - Everything else is measured by the owner of the process (cmd/hyperkv/server/overhead.go).
+//   - Everything else is measured by the owner of the process (internal/tools/server/overhead.go).
 //
 // # Snapshots without a fork
 //
@@ -171,7 +171,7 @@
 //	eviction.go              a shard's part in keeping the limit
 //	balances.go              a shard's memory by account
 //	stats.go                 CountChanges: what counts as a change for "save" and INFO; the numbers for
-//	                         each command are in cmd/hyperkv/server/changes_test.go
+//	                         each command are in internal/tools/server/changes_test.go
 //	applied.go               the count of the writes that a shard applies for another server
 //	parallelunit.go          one unit whose commands a replica runs on several cores
 package shard

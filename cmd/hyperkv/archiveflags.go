@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/archiving"
+	"hyperkv/internal/tools/archiving"
 	"hyperkv/persist/archive"
 	"hyperkv/persist/archive/s3"
 )

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/config"
+	"hyperkv/internal/tools/datatools"
 )
 
 func newBackupCommand() *cobra.Command {

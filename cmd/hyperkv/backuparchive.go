@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/archiving"
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/config"
+	"hyperkv/internal/tools/archiving"
+	"hyperkv/internal/tools/datatools"
 	"hyperkv/persist/archive"
 )
 

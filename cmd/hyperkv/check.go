@@ -11,13 +11,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/importexport"
-	"hyperkv/cmd/hyperkv/process"
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
 	"hyperkv/internal/shell"
+	"hyperkv/internal/tools/datatools"
+	"hyperkv/internal/tools/importexport"
+	"hyperkv/internal/tools/process"
 	"hyperkv/persist/archive"
 )
 

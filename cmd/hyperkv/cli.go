@@ -18,11 +18,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/internal/cli"
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
+	"hyperkv/internal/tools/cli"
+	"hyperkv/internal/tools/datatools"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/clustertools"
-	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/client"
 	"hyperkv/internal/slot"
+	"hyperkv/internal/tools/clustertools"
+	"hyperkv/internal/tools/remote"
 )
 
 // nodePatience is how long a node may take for a reply: longer than it waits for the cluster.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/clustertools"
+	"hyperkv/internal/tools/clustertools"
 )
 
 func addRecoverCommand(cluster *cobra.Command) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/remote"
+	"hyperkv/internal/tools/remote"
 )
 
 // The server that redis-cli reaches without flags, and the variable that it takes a password from.

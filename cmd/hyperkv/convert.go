@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/importexport"
+	"hyperkv/internal/tools/importexport"
 )
 
 func newConvertCommand() *cobra.Command {

@@ -6,7 +6,7 @@
 //	serve                    process, which runs a server
 //	check, backup, restore   datatools, and archiving for archives
 //	import, export           importexport
-//	cli                      cmd/hyperkv/internal/cli
+//	cli                      internal/tools/cli
 //	health                   remote
 //	doctor                   doctor
 //	top                      top, which draws what watch sees

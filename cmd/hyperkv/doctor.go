@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/doctor"
 	"hyperkv/internal/config"
+	"hyperkv/internal/tools/doctor"
 )
 
 // An exitCode ends a command that has said all there is to say.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/importexport"
+	"hyperkv/internal/tools/importexport"
 )
 
 // exportFlags are the flags of "hyperkv export".

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/remote"
+	"hyperkv/internal/tools/remote"
 )
 
 func newHealthCommand() *cobra.Command {

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/importexport"
-	"hyperkv/migrate"
+	"hyperkv/internal/tools/importexport"
+	"hyperkv/internal/tools/migrate"
 )
 
 // serverFlags say where a server is and who asks it, for import and export.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/config"
+	"hyperkv/internal/tools/datatools"
 )
 
 // exitPartial is the exit code of a backup, export or import that has succeeded with a part of a cluster's data.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/process"
-	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/config"
 	"hyperkv/internal/tlsconfig"
+	"hyperkv/internal/tools/process"
+	"hyperkv/internal/tools/remote"
 )
 
 // reachFlags name a running server. What they leave out is as the configuration says.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/importexport"
+	"hyperkv/internal/tools/importexport"
 )
 
 // addReadFlags adds the flags that import, export and check share: what may be left out of a source.

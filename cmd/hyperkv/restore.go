@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/archiving"
-	"hyperkv/cmd/hyperkv/datatools"
+	"hyperkv/internal/tools/archiving"
+	"hyperkv/internal/tools/datatools"
 )
 
 func newRestoreCommand() *cobra.Command {

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/process"
-	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/internal/config"
+	"hyperkv/internal/tools/datatools"
+	"hyperkv/internal/tools/process"
+	"hyperkv/internal/tools/server"
 )
 
 func newServeCommand() *cobra.Command {

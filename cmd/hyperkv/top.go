@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"hyperkv/cmd/hyperkv/remote"
-	"hyperkv/cmd/hyperkv/top"
-	"hyperkv/cmd/hyperkv/watch"
 	"hyperkv/internal/client"
+	"hyperkv/internal/tools/remote"
+	"hyperkv/internal/tools/top"
+	"hyperkv/internal/tools/watch"
 )
 
 func newTopCommand() *cobra.Command {

@@ -1,6 +1,6 @@
 // Package durable keeps an engine's data on disk: a write-ahead log (the AOF) of what its shards do, snapshots, and the
 // recovery from both. It is where the engine meets persist/journal and persist/snapshot. The server in
-// cmd/hyperkv/server and the library in engine/embedded each have one Data.
+// internal/tools/server and the library in engine/embedded each have one Data.
 //
 // Start with Data in data.go. recovery.go brings the data back at a start. saver.go decides when snapshots are taken,
 // and switches the log on and off. basis.go chooses the snapshot that a start loads and the position from which the log

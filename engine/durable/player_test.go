@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"hyperkv/engine"
-	"hyperkv/engine/strings"
+	"hyperkv/engine/internal/commands/strings"
 	"hyperkv/internal/config"
 	"hyperkv/internal/effect"
 	"hyperkv/shard"

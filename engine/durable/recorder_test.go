@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"hyperkv/engine"
-	"hyperkv/engine/sets"
-	"hyperkv/engine/strings"
+	"hyperkv/engine/internal/commands/sets"
+	"hyperkv/engine/internal/commands/strings"
 	"hyperkv/internal/config"
 	"hyperkv/internal/effect"
 	"hyperkv/persist/disk"

@@ -10,7 +10,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/embedded"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
 )

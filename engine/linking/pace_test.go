@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"hyperkv/engine"
+	texts "hyperkv/engine/internal/commands/strings"
 	"hyperkv/engine/merging"
-	texts "hyperkv/engine/strings"
 	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
 )

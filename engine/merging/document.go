@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"unicode/utf8"
 
+	"hyperkv/engine/internal/commands/json/document"
 	"hyperkv/engine/internal/datatype"
-	"hyperkv/engine/internal/json/document"
 	"hyperkv/internal/json/packed"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"hyperkv/engine/internal/json/document"
+	"hyperkv/engine/internal/commands/json/document"
 	"hyperkv/internal/json/packed"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"

@@ -5,8 +5,8 @@ import (
 	"encoding/binary"
 	"math"
 
+	"hyperkv/engine/internal/commands/json/document"
 	"hyperkv/engine/internal/datatype"
-	"hyperkv/engine/internal/json/document"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"

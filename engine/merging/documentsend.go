@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"hyperkv/engine/internal/commands/json/document"
 	"hyperkv/engine/internal/datatype"
-	"hyperkv/engine/internal/json/document"
 	"hyperkv/internal/json/packed"
 	"hyperkv/shard/ledger"
 )

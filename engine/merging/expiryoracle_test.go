@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/commands/hyperloglog"
 	"hyperkv/shard/ledger"
 )
 

@@ -1,7 +1,7 @@
 package merging
 
 import (
-	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/commands/hyperloglog"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/invariant"
 	"hyperkv/shard/ledger"

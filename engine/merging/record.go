@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/commands/hyperloglog"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"hyperkv/engine/hyperloglog"
+	"hyperkv/engine/internal/commands/hyperloglog"
 	"hyperkv/shard/ledger"
 )
 

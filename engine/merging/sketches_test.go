@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	_ "hyperkv/engine/internal/sketch" // declares its types
+	_ "hyperkv/engine/internal/commands/sketch" // declares its types
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
 )

@@ -10,7 +10,7 @@ import (
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
 	"hyperkv/engine"
-	"hyperkv/engine/proxy"
+	"hyperkv/engine/internal/proxy"
 	"hyperkv/internal/client"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"

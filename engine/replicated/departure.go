@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"hyperkv/cluster/node"
-	"hyperkv/engine/values"
+	"hyperkv/engine/internal/values"
 	"hyperkv/internal/effect"
 	"hyperkv/internal/longcopy"
 	"hyperkv/internal/rdb"

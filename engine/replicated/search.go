@@ -21,7 +21,7 @@ import (
 	"hyperkv/shard"
 )
 
-// The node of a client has a query of search run beside all documents. Package engine/internal/search makes the errands, runs
+// The node of a client has a query of search run beside all documents. Package engine/internal/commands/search makes the errands, runs
 // them and merges the answers. This file says where they run, and whether an answer counts:
 //
 //  1. The client's node sends one errand to each node that leads groups with slots. The errand names those groups, and the count

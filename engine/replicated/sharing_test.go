@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"hyperkv/engine"
-	"hyperkv/engine/scripting"
+	"hyperkv/engine/internal/commands/scripting"
 	"hyperkv/engine/server"
 	"hyperkv/internal/config"
 	"hyperkv/internal/topology"

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"hyperkv/engine/values"
+	"hyperkv/engine/internal/values"
 	"hyperkv/internal/effect"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/slot"

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"hyperkv/engine"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )

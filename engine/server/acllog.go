@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"hyperkv/engine"
-	"hyperkv/engine/connection"
+	"hyperkv/engine/internal/commands/connection"
 	"hyperkv/resp"
 )
 

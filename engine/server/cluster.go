@@ -2,7 +2,7 @@ package server
 
 import (
 	"hyperkv/engine"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/resp"
 )
 

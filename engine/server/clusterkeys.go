@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"hyperkv/engine"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
 	"hyperkv/shard"

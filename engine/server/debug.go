@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"hyperkv/engine"
-	"hyperkv/engine/keys"
+	"hyperkv/engine/internal/commands/keys"
 	"hyperkv/internal/glob"
 	"hyperkv/resp"
 	"hyperkv/shard"

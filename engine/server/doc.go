@@ -24,7 +24,7 @@
 //	latencymonitor.go  notes what took long, from what is counted anyway
 //	debug.go        DEBUG; protocol.go: DEBUG PROTOCOL, digest.go: DEBUG DIGEST
 //	lifecycle.go    TIME, MONITOR
-//	replication.go  REPLICAOF, PSYNC, FAILOVER, INFO replication; cmd/hyperkv/server/replication.go does the work
+//	replication.go  REPLICAOF, PSYNC, FAILOVER, INFO replication; internal/tools/server/replication.go does the work
 //	cluster.go      CLUSTER; its replies are in the files whose names begin alike
 //	persistence.go  SAVE, BGSAVE, BGREWRITEAOF, LASTSAVE, SHUTDOWN
 //	module.go       MODULE, as far as there is nothing to list

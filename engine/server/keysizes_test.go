@@ -6,11 +6,11 @@ import (
 	"testing"
 
 	"hyperkv/engine"
-	"hyperkv/engine/hashes"
-	"hyperkv/engine/lists"
-	"hyperkv/engine/sets"
-	stringfamily "hyperkv/engine/strings"
-	"hyperkv/engine/zsets"
+	"hyperkv/engine/internal/commands/hashes"
+	"hyperkv/engine/internal/commands/lists"
+	"hyperkv/engine/internal/commands/sets"
+	stringfamily "hyperkv/engine/internal/commands/strings"
+	"hyperkv/engine/internal/commands/zsets"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
 )

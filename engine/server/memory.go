@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"hyperkv/engine"
-	"hyperkv/engine/keys"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/commands/keys"
+	"hyperkv/engine/internal/users"
 	"hyperkv/shard"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"hyperkv/engine"
-	"hyperkv/engine/users"
+	"hyperkv/engine/internal/users"
 	"hyperkv/internal/slot"
 	"hyperkv/resp"
 	"hyperkv/shard/keyspace"

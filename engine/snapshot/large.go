@@ -4,7 +4,7 @@ import (
 	"iter"
 	"slices"
 
-	"hyperkv/engine/values"
+	"hyperkv/engine/internal/values"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/longcopy"
 	"hyperkv/internal/rdb"

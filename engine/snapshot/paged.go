@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"hyperkv/engine/values"
+	"hyperkv/engine/internal/values"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"

@@ -13,7 +13,7 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/keyless"
-	"hyperkv/engine/values"
+	"hyperkv/engine/internal/values"
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/rdb"
 	"hyperkv/shard"

@@ -19,7 +19,7 @@ const module = "hyperkv"
 // longest pattern that fits a package counts; * stands for one folder, ... for
 // everything below. What lies under internal is open to all, within its own rows.
 //
-//	cmd ─► engine/embedded ─► engine/family ─► engine ─► shard ─► shard/keyspace ─► shard/object ─► shard/ds
+//	cmd ─► engine/embedded ─► engine/internal/commands/… ─► engine ─► shard ─► shard/keyspace ─► shard/object ─► shard/ds
 //	cmd ─► netio, netio/admin, migrate, bench   the outside world: sockets
 //	cmd ─► persist/journal, persist/raftlog ─► persist/wal ─► persist/disk   and the disk
 //	cmd ─► persist/snapshot, persist/datadir ─► persist/disk
@@ -31,43 +31,42 @@ var allowed = []struct {
 	pkg string
 	may []string
 }{
-	{"cmd/...", []string{"..."}},
 	// The command line: what it does is in the packages below it.
-	{"cmd/hyperkv", []string{"cmd/hyperkv/*", "cmd/hyperkv/internal/cli", "bench", "migrate", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "persist/archive", "persist/archive/s3", "internal/progress", "internal/client", "internal/config", "internal/shell", "internal/slot", "internal/tlsconfig"}},
+	{"cmd/hyperkv", []string{"internal/tools/*", "bench", "engine", "engine/embedded", "engine/server", "persist/backend", "persist/backend/*", "persist/archive", "persist/archive/s3", "internal/progress", "internal/client", "internal/config", "internal/shell", "internal/slot", "internal/tlsconfig"}},
 	// Where the engine, the disk, the sockets and other servers meet.
-	{"cmd/hyperkv/server", []string{"internal/accounts", "cmd/hyperkv/console", "cmd/hyperkv/internal/sentinel", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
-		"persist/datadir", "persist/disk", "persist/journal", "netio", "netio/admin", "migrate", "cluster/replication",
-		"cmd/hyperkv/doctor", "cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine/server", "persist/snapshot", "internal/client", "internal/slot", // for the console
+	{"internal/tools/server", []string{"internal/accounts", "internal/tools/console", "internal/tools/sentinel", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/linking", "engine/merging", "engine/replicated", "engine/snapshot",
+		"persist/datadir", "persist/disk", "persist/journal", "netio", "netio/admin", "internal/tools/migrate", "cluster/replication",
+		"internal/tools/doctor", "internal/tools/remote", "internal/tools/watch", "engine/server", "persist/snapshot", "internal/client", "internal/slot", // for the console
 		"shard", "shard/object", "shard/ds", "resp", "internal/clock", "internal/config", "internal/diskspace", "internal/effect", "internal/processors", "internal/rdb", "internal/slot", "internal/tlsconfig", "internal/topology"}},
 	// The life of a process, which does not know the server that it runs.
-	{"cmd/hyperkv/process", []string{"internal/accounts", "engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/malloc", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},
+	{"internal/tools/process", []string{"internal/accounts", "engine", "netio", "persist/backend", "persist/datadir", "shard/ds", "resp", "internal/config", "internal/longcopy", "internal/malloc", "internal/openfiles", "internal/processors", "internal/quantity", "internal/redisfiles", "internal/shell", "internal/tlsconfig"}},
 	// The tools for data do what a start does, and what a replica asks for.
-	{"cmd/hyperkv/datatools", []string{"cmd/hyperkv/remote", "engine", "engine/durable", "engine/replicated", "migrate", "internal/effect", "internal/rdb", "internal/redisfiles", "engine/snapshot", "engine/tiering",
+	{"internal/tools/datatools", []string{"internal/tools/remote", "engine", "engine/durable", "engine/replicated", "internal/tools/migrate", "internal/effect", "internal/rdb", "internal/redisfiles", "engine/snapshot", "engine/tiering",
 		"engine/embedded", "resp", "internal/config",
 		"persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "internal/config", "internal/shell", "internal/client", "internal/origin", "internal/progress", "internal/quantity"}},
-	{"cmd/hyperkv/archiving", []string{"cmd/hyperkv/datatools", "persist/archive", "persist/journal", "persist/wal", "persist/snapshot", "persist/datadir", "persist/disk",
+	{"internal/tools/archiving", []string{"internal/tools/datatools", "persist/archive", "persist/journal", "persist/wal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"internal/progress", "internal/quantity", "internal/shell"}},
-	{"cmd/hyperkv/importexport", []string{"cmd/hyperkv/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
-		"migrate", "persist/archive", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/fingerprint", "internal/json/jsonrdb", "internal/search/trierdb", "internal/origin", "internal/progress", "internal/quantity", "internal/rdb", "internal/search/lexicon", "internal/replace", "resp", "shard/object",
-		"cmd/hyperkv/importexport/internal/*", "internal/client", "internal/textenc"}},
-	{"cmd/hyperkv/importexport/internal/records", []string{"internal/json/packed", "internal/textenc"}},
-	{"cmd/hyperkv/importexport/internal/autoindex", []string{"cmd/hyperkv/importexport/internal/records", "internal/search/text", "resp"}},
-	{"cmd/hyperkv/clustertools", []string{"internal/client", "internal/nodeprobe", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
-	{"cmd/hyperkv/doctor", []string{"internal/cgroup", "cmd/hyperkv/process", "cmd/hyperkv/remote", "cluster/node", "engine", "engine/embedded", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
+	{"internal/tools/importexport", []string{"internal/tools/datatools", "engine", "engine/durable", "engine/embedded", "engine/interchange", "engine/snapshot",
+		"internal/tools/migrate", "persist/archive", "persist/backend", "persist/datadir", "internal/shell", "internal/aof", "internal/config", "internal/fingerprint", "internal/json/jsonrdb", "internal/search/trierdb", "internal/origin", "internal/progress", "internal/quantity", "internal/rdb", "internal/search/lexicon", "internal/replace", "resp", "shard/object",
+		"internal/tools/importexport/internal/*", "internal/client", "internal/textenc"}},
+	{"internal/tools/importexport/internal/records", []string{"internal/json/packed", "internal/textenc"}},
+	{"internal/tools/importexport/internal/autoindex", []string{"internal/tools/importexport/internal/records", "internal/search/text", "resp"}},
+	{"internal/tools/clustertools", []string{"internal/client", "internal/nodeprobe", "internal/quantity", "internal/shell", "internal/slot", "internal/topology", "resp"}},
+	{"internal/tools/doctor", []string{"internal/cgroup", "internal/tools/process", "internal/tools/remote", "cluster/node", "engine", "engine/embedded", "engine/replicated", "persist/backend", "persist/datadir", "persist/disk",
 		"resp", "internal/client", "internal/config", "internal/openfiles", "internal/quantity", "internal/shell", "internal/topology"}},
 	// The console and top are clients: they know no engine.
-	{"cmd/hyperkv/watch", []string{"internal/client", "internal/quantity", "internal/topology", "resp"}},
-	{"cmd/hyperkv/console", []string{"cmd/hyperkv/console/internal/browse", "cmd/hyperkv/console/internal/decoding", "cmd/hyperkv/watch", "internal/client", "internal/quantity", "internal/topology", "resp", "internal/textenc"}},
-	{"cmd/hyperkv/console/internal/browse", []string{"internal/client", "internal/quantity", "internal/search/knn", "internal/slot", "internal/topology", "resp", "internal/textenc"}},
-	{"cmd/hyperkv/console/internal/decoding", []string{"internal/quantity", "internal/textenc"}},
-	{"cmd/hyperkv/top", []string{"cmd/hyperkv/watch"}},
-	{"cmd/hyperkv/internal/cli", []string{"cmd/hyperkv/remote", "cmd/hyperkv/watch", "engine", "internal/client", "resp"}},
-	{"cmd/hyperkv/internal/sentinel", []string{"internal/glob", "internal/topology", "resp"}},
-	{"cmd/hyperkv/remote", []string{"internal/client", "resp"}},
+	{"internal/tools/watch", []string{"internal/client", "internal/quantity", "internal/topology", "resp"}},
+	{"internal/tools/console", []string{"internal/tools/console/internal/browse", "internal/tools/console/internal/decoding", "internal/tools/watch", "internal/client", "internal/quantity", "internal/topology", "resp", "internal/textenc"}},
+	{"internal/tools/console/internal/browse", []string{"internal/client", "internal/quantity", "internal/search/knn", "internal/slot", "internal/topology", "resp", "internal/textenc"}},
+	{"internal/tools/console/internal/decoding", []string{"internal/quantity", "internal/textenc"}},
+	{"internal/tools/top", []string{"internal/tools/watch"}},
+	{"internal/tools/cli", []string{"internal/tools/remote", "internal/tools/watch", "engine", "internal/client", "resp"}},
+	{"internal/tools/sentinel", []string{"internal/glob", "internal/topology", "resp"}},
+	{"internal/tools/remote", []string{"internal/client", "resp"}},
 
 	// The server family shows what the family of keys knows about a key, and that of connections about a client.
-	{"engine/server", []string{"engine/internal/builtin", "engine/internal/indexes", "engine/internal/proxynote", "engine/internal/datatype", "engine/users", "engine/connection", "engine/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine/embedded", []string{"engine/internal/sketch", "engine/internal/bulkdel", "engine/internal/search", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
+	{"engine/server", []string{"engine/internal/builtin", "engine/internal/indexes", "engine/internal/proxynote", "engine/internal/datatype", "engine/internal/users", "engine/internal/commands/connection", "engine/internal/commands/keys", "engine/snapshot", "engine", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/embedded", []string{"engine/internal/commands/*", "engine/internal/datatype", "engine/*", "engine", "resp", "internal/..."}},
 	// Where the engine meets what keeps its data.
 	{"engine/tiering", []string{"internal/clock", "internal/accounts", "internal/rdb", "engine/internal/keyless", "engine", "persist/backend", "persist/journal", "internal/diskspace", "internal/shell", "shard", "shard/keyspace", "shard/object"}},
 	{"engine/internal/storage", []string{"engine", "engine/tiering", "persist/backend", "persist/datadir", "persist/disk", "persist/snapshot", "resp", "internal/shell"}},
@@ -75,48 +74,48 @@ var allowed = []struct {
 	{"engine/durable", []string{"engine/internal/indexes", "engine/internal/keyless", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/snapshot", "engine/tiering", "persist/backend", "persist/journal", "persist/snapshot", "persist/datadir", "persist/disk",
 		"shard", "resp", "internal/..."}},
 	// Where it meets a cluster.
-	{"engine/replicated", []string{"engine/internal/indexes", "engine/internal/keyless", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/proxy", "engine/snapshot", "engine/values", "cluster/node", "cluster/group", "cluster/peer",
+	{"engine/replicated", []string{"engine/internal/indexes", "engine/internal/keyless", "engine", "engine/internal/redisload", "engine/internal/storage", "engine/durable", "engine/linking", "engine/merging", "engine/internal/proxy", "engine/snapshot", "engine/internal/values", "cluster/node", "cluster/group", "cluster/peer",
 		"engine/tiering", "persist/backend", "persist/raftlog", "persist/snapshot", "persist/datadir", "persist/disk", "shard", "shard/keyspace", "resp", "internal/..."}},
 	// Where it meets other sites.
 	{"engine/linking", []string{"engine", "engine/merging", "cluster/sitelink", "shard", "internal/..."}},
-	{"engine/merging", []string{"engine/internal/datatype", "engine/internal/json/document", "engine", "engine/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
-	{"engine/sites", []string{"engine/internal/datatype", "engine", "engine/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
-	{"engine/internal/bulkdel", []string{"engine", "engine/internal/proxynote", "internal/clock", "engine/users", "shard", "shard/object", "resp", "internal/scancursor", "internal/slot", "internal/topology"}},
-	{"engine/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot", "internal/backoff"}},
+	{"engine/merging", []string{"engine/internal/datatype", "engine/internal/commands/json/document", "engine", "engine/internal/commands/hyperloglog", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/commands/sites", []string{"engine/internal/datatype", "engine", "engine/internal/commands/hyperloglog", "engine/merging", "shard", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/commands/bulkdel", []string{"engine", "engine/internal/proxynote", "internal/clock", "engine/internal/users", "shard", "shard/object", "resp", "internal/scancursor", "internal/slot", "internal/topology"}},
+	{"engine/internal/proxy", []string{"engine", "shard", "resp", "internal/client", "internal/longcopy", "internal/slot", "internal/backoff"}},
 	// Each type of value, declared once for files, digests and sites.
-	{"engine/internal/datatype", []string{"engine/internal/suggest", "engine/internal/json", "engine/internal/json/document", "engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/datatype", []string{"engine/internal/commands/suggest", "engine/internal/commands/json", "engine/internal/commands/json/document", "engine", "shard", "shard/keyspace", "shard/ledger", "shard/object", "resp", "internal/..."}},
 	{"engine/internal/datatype/datatypetest", nil},
-	{"engine/internal/sketch", []string{"engine/internal/datatype", "engine", "shard", "shard/ledger", "shard/object", "resp", "internal/murmur", "internal/rdb", "internal/topology"}},
-	{"engine/internal/suggest", []string{"engine", "shard", "shard/object", "resp", "internal/longcopy", "internal/search/ranking", "internal/search/trierdb"}},
-	{"engine/internal/json", []string{"engine", "shard", "shard/object", "resp", "engine/internal/json/*", "internal/json/packed"}},
-	{"engine/internal/json/jsonpath", []string{"engine/internal/json/document", "internal/json/packed"}},
-	{"engine/internal/json/document", []string{"internal/json/*", "shard/object", "shard/ds", "internal/invariant", "internal/longcopy", "internal/rdb"}},
+	{"engine/internal/commands/sketch", []string{"engine/internal/datatype", "engine", "shard", "shard/ledger", "shard/object", "resp", "internal/murmur", "internal/rdb", "internal/topology"}},
+	{"engine/internal/commands/suggest", []string{"engine", "shard", "shard/object", "resp", "internal/longcopy", "internal/search/ranking", "internal/search/trierdb"}},
+	{"engine/internal/commands/json", []string{"engine", "shard", "shard/object", "resp", "engine/internal/commands/json/*", "internal/json/packed"}},
+	{"engine/internal/commands/json/jsonpath", []string{"engine/internal/commands/json/document", "internal/json/packed"}},
+	{"engine/internal/commands/json/document", []string{"internal/json/*", "shard/object", "shard/ds", "internal/invariant", "internal/longcopy", "internal/rdb"}},
 	// Search: the commands and the upkeep of indexes, one shard's part of an index, and what others know of indexes.
-	{"engine/internal/search", []string{"engine", "engine/users", "engine/internal/indexes", "engine/internal/json/*", "engine/internal/search/inverted",
+	{"engine/internal/commands/search", []string{"engine", "engine/internal/users", "engine/internal/indexes", "engine/internal/commands/json/*", "engine/internal/commands/search/inverted",
 		"shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine/internal/search/inverted", []string{"shard/ds", "internal/invariant", "internal/prefetch", "internal/search/*"}},
+	{"engine/internal/commands/search/inverted", []string{"shard/ds", "internal/invariant", "internal/prefetch", "internal/search/*"}},
 	{"engine/internal/indexes", []string{"internal/rdb", "shard"}},
 	{"engine/internal/keyless", []string{"engine", "engine/internal/indexes", "internal/rdb"}},
 	// What keys and snapshots share: values in the format of RDB files.
-	{"engine/values", []string{"engine/internal/datatype", "shard", "shard/keyspace", "shard/object", "internal/rdb"}},
-	{"engine/keys", []string{"engine/users", "engine/internal/indexes", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine/streams", []string{"engine/internal/datatype", "engine", "shard", "shard/object", "resp", "internal/..."}},
-	{"engine/snapshot", []string{"engine/internal/keyless", "engine/internal/datatype", "engine", "engine/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/values", []string{"engine/internal/datatype", "shard", "shard/keyspace", "shard/object", "internal/rdb"}},
+	{"engine/internal/commands/keys", []string{"engine/internal/users", "engine/internal/indexes", "engine/internal/datatype", "engine", "engine/internal/values", "shard", "shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine/internal/commands/streams", []string{"engine/internal/datatype", "engine", "shard", "shard/object", "resp", "internal/..."}},
+	{"engine/snapshot", []string{"engine/internal/keyless", "engine/internal/datatype", "engine", "engine/internal/values", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	// What comes from Redis and goes there; snapshots are what it writes.
-	{"engine/interchange", []string{"engine/internal/indexes", "engine/internal/keyless", "engine/internal/datatype", "engine", "engine/snapshot", "engine/values", "shard", "resp", "internal/..."}},
+	{"engine/interchange", []string{"engine/internal/indexes", "engine/internal/keyless", "engine/internal/datatype", "engine", "engine/snapshot", "engine/internal/values", "shard", "resp", "internal/..."}},
 	// What hashes, sets and sorted sets share.
-	{"engine/expiring", []string{"shard", "shard/object", "resp"}},
-	{"engine/random", []string{"shard", "resp"}},
+	{"engine/internal/commands/expiring", []string{"shard", "shard/object", "resp"}},
+	{"engine/internal/commands/random", []string{"shard", "resp"}},
 	// Who may do what, without commands and sessions.
-	{"engine/users", []string{"resp", "internal/..."}},
-	{"engine/connection", []string{"engine/internal/builtin", "engine/users", "engine", "shard", "resp", "internal/..."}},
-	{"engine/pubsub", []string{"engine/users", "engine", "shard", "resp", "internal/..."}},
-	{"engine/scripting", []string{"engine/internal/tenantshare", "engine", "shard", "resp", "internal/..."}},
+	{"engine/internal/users", []string{"resp", "internal/..."}},
+	{"engine/internal/commands/connection", []string{"engine/internal/builtin", "engine/internal/users", "engine", "shard", "resp", "internal/..."}},
+	{"engine/internal/commands/pubsub", []string{"engine/internal/users", "engine", "shard", "resp", "internal/..."}},
+	{"engine/internal/commands/scripting", []string{"engine/internal/tenantshare", "engine", "shard", "resp", "internal/..."}},
 	{"engine/internal/proxynote", []string{"resp"}},
 	{"engine/internal/tenantshare", nil},
 	{"engine/internal/builtin", []string{"engine", "resp"}},
-	{"engine/*", []string{"engine/expiring", "engine/random", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
-	{"engine", []string{"engine/internal/indexes", "engine/internal/proxynote", "engine/internal/tenantshare", "engine/users", "shard", "shard/evict", "resp", "internal/..."}},
+	{"engine/internal/commands/*", []string{"engine/internal/commands/expiring", "engine/internal/commands/random", "engine", "shard", "shard/keyspace", "shard/object", "resp", "internal/..."}},
+	{"engine", []string{"engine/internal/indexes", "engine/internal/proxynote", "engine/internal/tenantshare", "engine/internal/users", "shard", "shard/evict", "resp", "internal/..."}},
 	{"shard", []string{"shard/evict", "shard/keyspace", "shard/object", "resp", "internal/..."}},
 	{"shard/evict", []string{"shard/keyspace", "shard/ds"}},
 	{"shard/keyspace", []string{"shard/object", "shard/ds", "internal/..."}},
@@ -159,7 +158,7 @@ var allowed = []struct {
 	{"bench/internal/numfmt", nil},
 	{"bench/internal/toy", []string{"resp"}},
 	// Datasets on their way between servers and files, without an engine.
-	{"migrate", []string{"resp", "internal/..."}},
+	{"internal/tools/migrate", []string{"resp", "internal/..."}},
 	{"resp", []string{"internal/invariant", "internal/longcopy"}},
 
 	// What everybody may import imports nothing of ours.
@@ -224,7 +223,7 @@ var allowed = []struct {
 	{"internal/config", []string{"internal/glob", "internal/openfiles", "internal/processors", "internal/replace", "internal/tlsconfig", "resp", "internal/cgroup", "internal/textenc"}},
 	// The tools of tests know the protocol and nothing of what they test.
 	{"internal/testkit", []string{"resp", "internal/client", "internal/invariant", "internal/slot", "internal/topology", "internal/uring", "internal/backoff"}},
-	{"internal/clustertest", []string{"cmd/hyperkv/clustertools", "internal/client", "cmd/hyperkv/server", "internal/config", "internal/testkit", "internal/topology"}},
+	{"internal/clustertest", []string{"internal/tools/clustertools", "internal/client", "internal/tools/server", "internal/config", "internal/testkit", "internal/topology"}},
 	{"internal/difftest", []string{"internal/testkit", "internal/rdb", "resp", "internal/invariant"}},
 	// But for the one that runs the families, which its user hands in.
 	{"internal/familykit", []string{"engine", "shard", "shard/object", "resp", "internal/..."}},
@@ -232,7 +231,7 @@ var allowed = []struct {
 	{"internal/testkit/netns", nil},
 	{"internal/stress", nil},
 	{"internal/systemtest/...", []string{"internal/testkit"}},
-	{"examples", []string{"cmd/hyperkv/server", "internal/config", "internal/freeport"}},
+	{"examples", []string{"internal/tools/server", "internal/config", "internal/freeport"}},
 	{"python", nil},
 	{"deploy/monitoring", nil},
 }
@@ -259,22 +258,22 @@ var doors = map[string]string{
 	"github.com/hashicorp/raft":                "cluster/group",
 	"github.com/PowerDNS/lmdb-go":              "persist/backend/lmdb",
 	"github.com/bmatsuo/lmdb-go":               "persist/backend/lmdb",
-	"golang.org/x/term":                        "cmd/hyperkv/top",
-	"github.com/reeflective/readline":          "cmd/hyperkv/internal/cli",
-	"github.com/tinylib/msgp":                  "cmd/hyperkv/console/internal/decoding",
+	"golang.org/x/term":                        "internal/tools/top",
+	"github.com/reeflective/readline":          "internal/tools/cli",
+	"github.com/tinylib/msgp":                  "internal/tools/console/internal/decoding",
 	"github.com/spf13/cobra":                   "cmd/hyperkv",
-	"github.com/coreos/go-systemd/v22":         "cmd/hyperkv/process",
+	"github.com/coreos/go-systemd/v22":         "internal/tools/process",
 	"github.com/pbnjay/memory":                 "internal/config",
 	"github.com/klauspost/compress/zstd":       "persist/snapshot",
 	"github.com/klauspost/compress/gzip":       "persist/archive",
 	"filippo.io/age":                           "persist/archive",
 	"github.com/minio/minio-go/v7":             "persist/archive/s3",
-	"github.com/robfig/cron/v3":                "cmd/hyperkv/archiving",
+	"github.com/robfig/cron/v3":                "internal/tools/archiving",
 	"github.com/klauspost/compress/s2":         "internal/s2block",
 	"github.com/HdrHistogram/hdrhistogram-go":  "bench/internal/generator",
 	"github.com/redis/go-redis/v9":             "examples",
 	"github.com/agnivade/levenshtein":          "internal/config",
-	"github.com/rivo/uniseg":                   "cmd/hyperkv/top",
+	"github.com/rivo/uniseg":                   "internal/tools/top",
 	"github.com/youmark/pkcs8":                 "internal/tlsconfig",
 	"github.com/prometheus/procfs":             "bench/internal/comparison",
 	"github.com/anishathalye/porcupine":        "internal/testkit",
@@ -380,6 +379,9 @@ func row(pkg string) (may []string, known bool) {
 }
 
 func fits(pattern, pkg string) bool {
+	if pattern == "internal/..." && strings.HasPrefix(pkg, "internal/tools/") { // which stand above all others
+		return false
+	}
 	if below, any := strings.CutSuffix(pattern, "..."); any {
 		return below == "" || pkg == strings.TrimSuffix(below, "/") || strings.HasPrefix(pkg, below)
 	}
@@ -414,19 +416,19 @@ func TestJudge(t *testing.T) {
 			t.Errorf("%s ─► %s: allowed is %v", pkg, to, got)
 		}
 	}
-	f("cmd/hyperkv", "cmd/hyperkv/server", true)
+	f("cmd/hyperkv", "internal/tools/server", true)
 	f("cmd/hyperkv", "netio/admin", false)
-	f("cmd/hyperkv/server", "netio/admin", true)
-	f("cmd/hyperkv/server", "netio", true)
-	f("cmd/hyperkv/server", "engine/strings", false)
-	f("cmd/hyperkv/process", "cmd/hyperkv/server", false)
-	f("engine/embedded", "engine/strings", true)
-	f("engine/strings", "shard/object", true)
-	f("engine/strings", "internal/glob", true)
+	f("internal/tools/server", "netio/admin", true)
+	f("internal/tools/server", "netio", true)
+	f("internal/tools/server", "engine/internal/commands/strings", false)
+	f("internal/tools/process", "internal/tools/server", false)
+	f("engine/embedded", "engine/internal/commands/strings", true)
+	f("engine/internal/commands/strings", "shard/object", true)
+	f("engine/internal/commands/strings", "internal/glob", true)
 	f("shard", "shard/keyspace", true)
-	f("engine/strings", "engine/keys", false)
-	f("engine/strings", "engine/embedded", false)
-	f("engine", "engine/strings", false)
+	f("engine/internal/commands/strings", "engine/internal/commands/keys", false)
+	f("engine/internal/commands/strings", "engine/embedded", false)
+	f("engine", "engine/internal/commands/strings", false)
 	f("engine", "shard/keyspace", false)
 	f("shard", "engine", false)
 	f("shard/keyspace", "shard", false)
@@ -434,8 +436,8 @@ func TestJudge(t *testing.T) {
 	f("cluster/replication", "engine", false)
 	f("cluster/replication", "netio", false)
 	f("cluster/replication", "resp", true)
-	f("migrate", "engine", false)
-	f("migrate", "internal/rdb", true)
+	f("internal/tools/migrate", "engine", false)
+	f("internal/tools/migrate", "internal/rdb", true)
 	f("netio", "resp", false)
 	f("netio/admin", "shard", false)
 	f("bench", "engine", false)
@@ -443,8 +445,9 @@ func TestJudge(t *testing.T) {
 	f("internal/clock", "resp", false)
 	f("internal/testkit", "engine", false)
 	f("internal/familykit", "engine", true)
-	f("internal/familykit", "engine/strings", false)
-	f("engine/strings", "internal/familykit", false)
+	f("internal/familykit", "engine/internal/commands/strings", false)
+	f("engine/internal/commands/strings", "internal/familykit", false)
 	f("engine", "internal/testkit", false)
+	f("engine", "internal/tools/server", false)
 	f("persist", "resp", false) // no row yet
 }

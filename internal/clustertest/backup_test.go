@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/remote"
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/datatools"
+	"hyperkv/internal/tools/remote"
 	"hyperkv/internal/topology"
 )
 

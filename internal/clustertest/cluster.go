@@ -14,9 +14,9 @@ import (
 	"sync"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/server"
 	"hyperkv/internal/topology"
 )
 

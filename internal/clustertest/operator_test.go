@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/clustertools"
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/slot"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/clustertools"
 	"hyperkv/internal/topology"
 )
 

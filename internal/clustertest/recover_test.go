@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"hyperkv/cmd/hyperkv/clustertools"
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/clustertools"
 	"hyperkv/internal/topology"
 )
 

@@ -13,10 +13,10 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/datatools"
 	"hyperkv/internal/topology"
 	"hyperkv/persist/backend"
 	_ "hyperkv/persist/backend/lmdb"

@@ -18,15 +18,15 @@ import (
 	"testing"
 	"time"
 
-	"hyperkv/cmd/hyperkv/archiving"
-	"hyperkv/cmd/hyperkv/clustertools"
-	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/engine/embedded"
 	"hyperkv/engine/replicated"
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/archiving"
+	"hyperkv/internal/tools/clustertools"
+	"hyperkv/internal/tools/datatools"
+	"hyperkv/internal/tools/server"
 	"hyperkv/persist/archive"
 )
 

@@ -10,11 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"hyperkv/cmd/hyperkv/archiving"
-	"hyperkv/cmd/hyperkv/clustertools"
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/clustertest"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/archiving"
+	"hyperkv/internal/tools/clustertools"
+	"hyperkv/internal/tools/datatools"
 )
 
 func TestToolsNoticeAFollowerThatIsNotConnected(t *testing.T) {

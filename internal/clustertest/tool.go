@@ -5,9 +5,9 @@ import (
 	"context"
 	"strings"
 
-	"hyperkv/cmd/hyperkv/clustertools"
 	"hyperkv/internal/client"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/clustertools"
 )
 
 // An Operation is a command of "hyperkv cluster".

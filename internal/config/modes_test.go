@@ -23,7 +23,7 @@ var testModes = []map[string]string{
 
 // declared has each setting that the manual calls "supported". Whoever adds one finds out where each mode reads it, and adds
 // it to the row that fits. A setting is written name=value where a mode ignores that value. If a client can see the
-// setting act, it also gets a row of TestSettingsActInEveryMode in cmd/hyperkv/server.
+// setting act, it also gets a row of TestSettingsActInEveryMode in internal/tools/server.
 var declared = []struct {
 	cluster, site, backend, replica string
 	settings                        string

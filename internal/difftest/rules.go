@@ -336,7 +336,7 @@ func unjudged(st Step, seed uint64) bool {
 				return ok && index != int64(int32(index))
 			}
 		case "GEORADIUS", "GEORADIUS_RO", "GEORADIUSBYMEMBER", "GEORADIUSBYMEMBER_RO", "GEOSEARCH", "GEOSEARCHSTORE":
-			// The C library rounds a few sines wrongly; engine/geo compares stored distances. Redis does not define which of
+			// The C library rounds a few sines wrongly; engine/internal/commands/geo compares stored distances. Redis does not define which of
 			// several places at the same distance a COUNT keeps.
 			return has("STOREDIST") || has("COUNT") && !has("ANY")
 		case "XDEL", "XDELEX", "XACKDEL":

@@ -5,14 +5,20 @@ import (
 	"testing"
 
 	"hyperkv/engine"
-	"hyperkv/engine/keys"
-	"hyperkv/engine/strings"
+	"hyperkv/engine/embedded"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/familykit"
 )
 
+// family returns the one that has a command.
+func family(command string) engine.Family {
+	return embedded.Families[slices.IndexFunc(embedded.Families, func(f engine.Family) bool {
+		return slices.ContainsFunc(f.Commands, func(c engine.Command) bool { return c.Name == command })
+	})]
+}
+
 func TestHandlersRecord(t *testing.T) {
-	h := familykit.NewHandlers(t, familykit.Options{Shards: 3, Clock: clock.NewManual(1_000_000), Record: true}, strings.Family, keys.Family)
+	h := familykit.NewHandlers(t, familykit.Options{Shards: 3, Clock: clock.NewManual(1_000_000), Record: true}, family("SET"), family("DEL"))
 	c := h.Client(t)
 	c.Must("SELECT", "2")
 	c.Must("SET", "k", "two words", "PX", "5")
@@ -36,7 +42,7 @@ func TestHandlersRecord(t *testing.T) {
 
 // What handlers alone cannot do is an error of the test, not a reply.
 func TestHandlersRefuse(t *testing.T) {
-	c := familykit.NewHandlers(t, familykit.Options{}, keys.Family, engine.Transactions).Client(t)
+	c := familykit.NewHandlers(t, familykit.Options{}, family("DEL"), engine.Transactions).Client(t)
 	for _, args := range [][]string{{"MULTI"}, {"EXEC"}, {"WAIT", "0", "0"}, {"OBJECT", "HELP"}, {"HELLO", "3", "SETNAME", "x"}} {
 		if v, err := c.Do(args...); err == nil {
 			t.Errorf("%q: got %s", args, v)

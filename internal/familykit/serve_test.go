@@ -4,16 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"hyperkv/engine/keys"
-	"hyperkv/engine/lists"
-	"hyperkv/engine/strings"
 	"hyperkv/internal/familykit"
 	"hyperkv/internal/testkit"
 )
 
 // An hour passes at once: what was to expire is gone, and who waited has waited enough.
 func TestPassTime(t *testing.T) {
-	s := familykit.Serve(t, map[string]string{"worker_threads": "3"}, strings.Family, keys.Family, lists.Family)
+	s := familykit.Serve(t, map[string]string{"worker_threads": "3"}, family("SET"), family("DEL"), family("BLPOP"))
 	s.PassTime(0)
 	c, waiting := s.Dial(t), s.Dial(t)
 	f := func(want string, args ...string) {

@@ -40,17 +40,20 @@ const (
 	mismatchesMax = 5
 )
 
-// TranscriptFolders lists the folders in dir and right below it that have transcripts of
-// commands. The test ends if those are fewer than there must be.
+// moduleFamilies are those that Redis has in modules. Their own tests play their transcripts.
+var moduleFamilies = []string{"json", "search", "sketch", "suggest"}
+
+// TranscriptFolders lists the folders of the engine in dir that have transcripts of
+// commands, but for moduleFamilies. The test ends if those are fewer than there must be.
 func TranscriptFolders(t testing.TB, dir string) (folders []string) {
 	t.Helper()
-	for _, pattern := range []string{"testdata", "*/testdata"} {
+	for _, pattern := range []string{"testdata", "*/testdata", "internal/commands/*/testdata"} {
 		found, err := filepath.Glob(filepath.Join(dir, pattern))
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, folder := range found {
-			if scripts, _ := filepath.Glob(filepath.Join(folder, "*.txt")); len(scripts) > 0 {
+			if scripts, _ := filepath.Glob(filepath.Join(folder, "*.txt")); len(scripts) > 0 && !slices.Contains(moduleFamilies, filepath.Base(filepath.Dir(folder))) {
 				folders = append(folders, folder)
 			}
 		}

@@ -31,7 +31,7 @@ func TestBinaryDependsOnServerSources(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, dir := range []string{".", "cmd/hyperkv/server", "engine/strings", "shard/ds", "python/kvstore"} {
+	for _, dir := range []string{".", "internal/tools/server", "engine/internal/commands/strings", "shard/ds", "python/kvstore"} {
 		if !strings.Contains(string(opened), "open "+filepath.Join(root, dir)+"\n") {
 			t.Errorf("a change in %s leaves the cached result in place", dir)
 		}

@@ -127,7 +127,7 @@ func init() {
 		Len:         func(h Home, l *Limits, _ int64) int { v := StreamOf(h, l); return v.Len() },
 		leaves:      [treesMax]leafKind{opaqueLeaves, groupLeaves}, pagedTrees: 1, queue: true,
 	})
-	Declare(JSON, Layout{ // package engine/internal/json/document has the format
+	Declare(JSON, Layout{ // package engine/internal/commands/json/document has the format
 		Name: "ReJSON-RL", Packed: []Encoding{Raw},
 		TreeEncoding: JSONTree, Trees: 2, SnapshotTrees: 1, // chunks, names
 		HeaderBytes: 16, lenInHeader: true,
@@ -138,7 +138,7 @@ func init() {
 			return packed.Of(h.Root()).Nodes()
 		},
 	})
-	Declare(Suggestions, Layout{ // package engine/internal/suggest has the format
+	Declare(Suggestions, Layout{ // package engine/internal/commands/suggest has the format
 		Name:         "trietype0",
 		TreeEncoding: Raw, Trees: 2, SnapshotTrees: 1, // items, blocks
 		Len:    func(h Home, _ *Limits, _ int64) int { return LoadTree(h.Nodes(), h.Root()).count },

@@ -14,7 +14,7 @@ const (
 	Stream
 	JSON
 	Suggestions
-	Bloom // the layouts from here on are those of package engine/internal/sketch
+	Bloom // the layouts from here on are those of package engine/internal/commands/sketch
 	Cuckoo
 	CountMin
 	TopK

@@ -5,8 +5,8 @@ import (
 	"math"
 	"sync"
 
-	"hyperkv/engine/internal/json"
-	"hyperkv/engine/internal/json/document"
+	"hyperkv/engine/internal/commands/json"
+	"hyperkv/engine/internal/commands/json/document"
 	"hyperkv/internal/json/jsonrdb"
 	"hyperkv/internal/json/packed"
 	"hyperkv/internal/rdb"

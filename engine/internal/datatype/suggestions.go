@@ -3,7 +3,7 @@ package datatype
 import (
 	"math"
 
-	"hyperkv/engine/internal/suggest"
+	"hyperkv/engine/internal/commands/suggest"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/search/trierdb"
 	"hyperkv/internal/topology"

@@ -16,7 +16,7 @@ import (
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
-	"hyperkv/migrate"
+	"hyperkv/internal/tools/migrate"
 )
 
 // keyLister is a migrate.Target that keeps the names of keys.

@@ -16,7 +16,7 @@ import (
 )
 
 // Three nodes, and three machines with a Redis and a Sentinel each, go through the same faults and are asked the same.
-// The commands that only concern a connection are compared in cmd/hyperkv/internal/sentinel.
+// The commands that only concern a connection are compared in internal/tools/sentinel.
 
 const (
 	sentinelQueries = "PING; ROLE; INFO sentinel; SENTINEL MYID; SENTINEL MASTERS; SENTINEL MASTER mymaster; SENTINEL REPLICAS mymaster; " +

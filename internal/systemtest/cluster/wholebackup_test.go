@@ -12,7 +12,7 @@ import (
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
-	"hyperkv/migrate"
+	"hyperkv/internal/tools/migrate"
 )
 
 // chainReader is a migrate.Target that keeps the rounds of writeChain.

@@ -40,7 +40,7 @@ func TestRepliesFromCachedReads(t *testing.T) {
 			}
 		}
 		f("transcripts", func() {
-			s.playTranscripts(t, name, "../../../engine/strings/testdata", "../../../engine/hashes/testdata")
+			s.playTranscripts(t, name, "../../../engine/internal/commands/strings/testdata", "../../../engine/internal/commands/hashes/testdata")
 		})
 		f("random commands", func() { s.compareWith(redis) })
 	})

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/server"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/backend/backendtest"
 )

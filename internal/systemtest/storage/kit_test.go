@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/server"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/backend/backendtest"
 	_ "hyperkv/persist/backend/lmdb"

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/datatools"
 	"hyperkv/shard"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/importexport"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/importexport"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 )

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/datatools"
 	"hyperkv/persist/datadir"
 )
 

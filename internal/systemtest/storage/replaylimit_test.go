@@ -13,12 +13,12 @@ import (
 	"testing"
 	"time"
 
-	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/engine"
 	"hyperkv/engine/durable"
 	"hyperkv/engine/embedded"
 	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/server"
 	"hyperkv/persist/backend"
 	"hyperkv/persist/datadir"
 	"hyperkv/persist/disk"

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/datatools"
-	"hyperkv/cmd/hyperkv/importexport"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/datatools"
+	"hyperkv/internal/tools/importexport"
 	"hyperkv/persist/datadir"
 )
 

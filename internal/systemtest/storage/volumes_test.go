@@ -10,10 +10,10 @@ import (
 	"syscall"
 	"testing"
 
-	"hyperkv/cmd/hyperkv/datatools"
 	"hyperkv/internal/progress"
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/datatools"
 	"hyperkv/persist/datadir"
 )
 

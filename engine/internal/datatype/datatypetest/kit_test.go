@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"hyperkv/cmd/hyperkv/server"
 	"hyperkv/internal/config"
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/tools/server"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 )
