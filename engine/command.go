@@ -101,7 +101,7 @@ type Command struct {
 	// Deep, if set, says that a Shallow command needs values with these arguments.
 	Deep func(args [][]byte) bool
 	// ValueBytes, if set, returns about how large the value of the command's only key may become with these arguments.
-	// It is for commands that can store far more than they bring; see growth.go.
+	// It is for commands that can store far more than they bring; see disk_prefetch.go.
 	ValueBytes func(args [][]byte) int64
 	// Wide, if set, says that arguments lead to keys that they do not name, so that
 	// the command needs all shards.
@@ -120,7 +120,7 @@ type Command struct {
 	// once, with the turns of all its shards.
 	Merge Merge
 	// EachKey, if set, describes what Run does with each key. The command then holds one shard at a time: see
-	// validated.go. It is for a Read command whose arguments are all keys.
+	// loop_validated.go. It is for a Read command whose arguments are all keys.
 	EachKey *shard.KeyRead
 	// Waits, if set, says whether a Blocking command with these arguments may have to
 	// wait; one that may not runs like any other.
@@ -144,7 +144,7 @@ type Command struct {
 	// SharedPart, if set, returns the command without the arguments that concern only its node.
 	SharedPart func(args [][]byte) [][]byte
 	// Level, if set, returns the feature level that a cluster needs before the command runs with these arguments, because older
-	// nodes would misread what the command stores or shares: see level.go.
+	// nodes would misread what the command stores or shares: see cluster_level.go.
 	Level func(e *Engine, args [][]byte) int
 	// Redact, if set, returns the arguments as MONITOR and the slow log may show
 	// them; it must not change args.
@@ -157,7 +157,7 @@ type Command struct {
 
 	// Summary is one sentence; Since names the Redis version (or the system)
 	// that brought the command; Syntax describes the arguments after the name in
-	// the notation of the reference documentation, see syntax.go.
+	// the notation of the reference documentation, see command_syntax.go.
 	Summary    string
 	Since      string
 	Complexity string
@@ -225,7 +225,7 @@ const (
 	// ScopeAll: every shard.
 	ScopeAll
 	// ScopeCursor: the shard that a SCAN cursor in the first argument names, and those
-	// behind it until the page is full; see paging.go.
+	// behind it until the page is full; see loop_paging.go.
 	ScopeCursor
 )
 

@@ -34,9 +34,9 @@ func (o outcome) reason() waitReason { return waitReason(o - commandWaits) }
 //
 //  1. A single-key command that needs no closer look joins the burst at once. That is the fast path.
 //  2. The command is resolved in the table, and its arity is checked.
-//  3. It waits while a write stall, such as CLIENT PAUSE, applies to it (writestall.go).
-//  4. The gate may refuse it (gate.go).
-//  5. In a cluster it is admitted to its group, redirected or forwarded (admission.go).
+//  3. It waits while a write stall, such as CLIENT PAUSE, applies to it (dispatch_stall.go).
+//  4. The gate may refuse it (dispatch_gate.go).
+//  5. In a cluster it is admitted to its group, redirected or forwarded (cluster_admission.go).
 //  6. MULTI queues it, or it runs.
 func (s *Session) dispatch(args [][]byte) (*Command, outcome) {
 	e := s.engine

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"hyperkv/resp"
@@ -29,7 +30,7 @@ type ScriptRun struct {
 	all       bool        // they are all that it may come to
 	oneGroup  bool        // it may use only the keys of one Raft group
 	slot      int         // to which it is kept, or allSlots
-	seeksSlot bool        // it ends at its first key, whose slot that is then: see scriptslot.go
+	seeksSlot bool        // it ends at its first key, whose slot that is then: see cluster_scripts.go
 	held      []bool      // by index, which they are
 	answers   resp.Writer // what its commands answer
 	keys      crossingScratch
@@ -403,4 +404,38 @@ func countScript(s *Session, counter *shard.CommandCounter, c *Command, o script
 		counter.Failed(c.id)
 	}
 	s.countRun(counter, c, args, took, o.replyBytes)
+}
+
+// scriptErrorKinds are the first words of the errors that scripts have made up. Each has a counter in INFO
+// errorstats and a series in the metrics until CONFIG RESETSTAT, so their number is bounded. The server's own
+// errors are always counted under their own words. Safe for concurrent use.
+type scriptErrorKinds struct {
+	mu    sync.Mutex
+	known map[string]struct{}
+}
+
+// scriptErrorKindsMax is as in Redis. Errors of further kinds count as ERR.
+const scriptErrorKindsMax = 128
+
+// countedAs returns the error under whose first word an error of a script is counted.
+func (k *scriptErrorKinds) countedAs(err error) error {
+	kind := shard.ErrorPrefix(err)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if _, known := k.known[kind]; !known {
+		if len(k.known) >= scriptErrorKindsMax {
+			return resp.Error("ERR")
+		}
+		if k.known == nil {
+			k.known = map[string]struct{}{}
+		}
+		k.known[kind] = struct{}{}
+	}
+	return err
+}
+
+func (k *scriptErrorKinds) reset() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.known = nil
 }

@@ -51,7 +51,7 @@ type Session struct {
 	socket   socketOutlet // out, or nil for a client inside the process
 	client   shard.Client
 
-	// suspended is why the session runs no commands at present. Only suspend.go changes it.
+	// suspended is why the session runs no commands at present. Only session_suspend.go changes it.
 	suspended  waitReason
 	stalledBy  stallSet    // the cause of waitStall
 	yielded    bool        // the loop will continue the input by itself
@@ -61,7 +61,7 @@ type Session struct {
 	closed     bool
 
 	authenticated bool
-	redirectRules ruleSet // the rules of the gate that are active for the client on a replica; see redirect.go
+	redirectRules ruleSet // the rules of the gate that are active for the client on a replica; see dispatch_gate.go
 	repliesOnly   bool    // see RepliesOnly
 	reply         replyMode
 	muted         bool // the reply of the session command under way is unwanted

@@ -55,7 +55,7 @@ func TestOnlySuspendAndResumeChangeTheWait(t *testing.T) {
 			return strings.HasSuffix(types.ExprString(target), ".suspended")
 		})
 	})
-	if !slices.Equal(files, []string{"suspend.go", "suspend.go"}) {
+	if !slices.Equal(files, []string{"session_suspend.go", "session_suspend.go"}) {
 		t.Errorf("Session.suspended is assigned in %q", files)
 	}
 }
@@ -65,7 +65,7 @@ func TestInputIsParsedInOnePlace(t *testing.T) {
 		call, ok := n.(*ast.CallExpr)
 		return ok && strings.HasSuffix(strings.ToLower(types.ExprString(call.Fun)), "parser.next")
 	})
-	if !slices.Equal(files, []string{"requests.go"}) {
+	if !slices.Equal(files, []string{"session_requests.go"}) {
 		t.Errorf("commands are parsed in %q", files)
 	}
 }

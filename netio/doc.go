@@ -43,7 +43,7 @@
 // Waking the client is the most expensive part of a send. So when the rounds of a loop have many replies, the replies
 // wait in the outbox until all connections that were ready have been read, and then leave together (outbox.go). A loop
 // with little to do answers at once. A busy loop may also have its backend run the input of a whole round together
-// (round.go, engine/round.go).
+// (round.go, engine/loop_round.go).
 //
 // Before replies leave, the loop calls Loop.Commit once for all of them. Replies whose writes are not durable yet stay
 // in the outbox with a Ticket, and the loop goes on. Replies of other connections pass them (uncommitted.go).
@@ -57,7 +57,7 @@
 //
 // A connection is not bound to its loop. Busy connections move between two commands when one loop has more to do than
 // the others, and under "always" when the governor finds fewer processors enough. gather.go chooses the loop,
-// transit.go moves the socket, and engine/moving.go moves the session.
+// transit.go moves the socket, and engine/session_moving.go moves the session.
 //
 // # io_uring
 //

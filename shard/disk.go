@@ -3,6 +3,7 @@ package shard
 import (
 	"encoding/binary"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"hyperkv/internal/invariant"
@@ -15,12 +16,12 @@ import (
 //
 //	          change             checkpoint                 the backend has the batch
 //	stored ──────────► listed ───────────────► taken ────────────────────────────────► stored
-//	 │  ▲                        checkpoint.go
-//	 ▼  │  demotion.go, fetch.go
+//	 │  ▲                        disk_checkpoint.go
+//	 ▼  │  disk_demotion.go, disk_fetch.go
 //	 stub
 //
 // A value that changes gets a new number, and its old one is dropped. Only a large one keeps its number, and is stored
-// in the segments that have changed, unless those are many (ahead.go). This file lists what changes.
+// in the segments that have changed, unless those are many (disk_ahead.go). This file lists what changes.
 
 // A Backend has the values that checkpoints have taken. Safe for concurrent use.
 type Backend interface {
@@ -71,9 +72,9 @@ type Address struct {
 type Segments struct {
 	Head []byte
 	Rest map[uint32][]byte
-	// paged says that leaves are left out; see paging.go.
+	// paged says that leaves are left out; see disk_paging.go.
 	paged bool
-	// chunks is nil unless Rest lies outside the Go heap; see scanned.go.
+	// chunks is nil unless Rest lies outside the Go heap; see disk_segments.go.
 	chunks *object.Chunks
 }
 
@@ -122,7 +123,7 @@ type setDisk struct {
 	batchedBytes atomic.Int64
 	// Leases with a bulky value pass bulkyGate, and all others gate.
 	gate, bulkyGate leaseGate
-	// inUseShard has the bulky value that is in use, of inUseBytes; it is nil if there is none. See oversize.go.
+	// inUseShard has the bulky value that is in use, of inUseBytes; it is nil if there is none. See disk_oversize.go.
 	inUseShard atomic.Pointer[Shard]
 	inUseBytes atomic.Int64
 	// awaited is the last checkpoint for which a writer has waited.
@@ -161,7 +162,7 @@ type shardDisk struct {
 	deferredBytes, deferredHeld int64
 	checkpoint                  *checkpoint // nil unless one is being taken
 	buffer                      []byte
-	// copiedPages are the pages of the backend that the next checkpoint is expected to copy; see pagecopies.go.
+	// copiedPages are the pages of the backend that the next checkpoint is expected to copy; see disk_checkpoint.go.
 	copiedPages map[page]struct{}
 
 	reads  map[uint64]*read // under way, by number
@@ -171,7 +172,7 @@ type shardDisk struct {
 	publicPinned atomic.Int64
 	inUse        valueInUse
 	leaves       leafCache
-	// fetchesMembers says that collections are being loaded whose members are due; see coldmembers.go.
+	// fetchesMembers says that collections are being loaded whose members are due; see disk_demotion.go.
 	fetchesMembers bool
 	// expired are the collections of those fetches that wait for a checkpoint, the oldest first.
 	expired []expiredBatch
@@ -463,4 +464,32 @@ func (set *Set) DiskStats() DiskStats {
 		sum.Demoted, sum.Loaded, sum.ReadUnderTurn = sum.Demoted+c.demoted.Load(), sum.Loaded+c.loaded.Load(), sum.ReadUnderTurn+c.readUnderTurn.Load()
 	}
 	return sum
+}
+
+// backgroundReads are the goroutines on which shards read from the Backend for no client. Safe for concurrent use.
+type backgroundReads struct {
+	mu      sync.Mutex // guards ended, and that nothing starts afterwards
+	ended   bool
+	running sync.WaitGroup
+}
+
+// start runs read on a goroutine of its own, unless the set is being closed.
+func (b *backgroundReads) start(read func()) (started bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.ended {
+		b.running.Go(read)
+	}
+	return !b.ended
+}
+
+// EndBackgroundReads waits for the reads that shards have begun by themselves, and allows no more. It is called between
+// EndFetches and Close, by a goroutine that holds no turn.
+func (set *Set) EndBackgroundReads() {
+	if d := set.disk.Load(); d != nil {
+		d.background.mu.Lock()
+		d.background.ended = true
+		d.background.mu.Unlock()
+		d.background.running.Wait()
+	}
 }

@@ -10,7 +10,7 @@
 // the meta group says where replicas and leaderships belong, and the leader of each group brings its members there.
 //
 // The users are part of the topology, so a login is provisional until the meta group has confirmed that the node's
-// topology is the newest (freshness.go, engine/clusterlogin.go).
+// topology is the newest (freshness.go, engine/cluster_login.go).
 //
 // Start with Node in node.go. joining.go says which node bootstraps a cluster, and keys.go how nodes know each other; then read
 // meta.go and steering.go. What nodes say to each other beside Raft is in message.go and contact.go, and links.go

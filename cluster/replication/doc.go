@@ -32,7 +32,7 @@
 //
 // # Applying the stream
 //
-// A replica applies a batch as one transaction, with a worker per core: see engine/applybatch.go. The replica passes
+// A replica applies a batch as one transaction, with a worker per core: see engine/apply_batch.go. The replica passes
 // the bytes on to its own Feed before the turns are released, so that a snapshot and an offset always fit together.
 //
 // Package internal/tools/server keeps the history and a divergence across a restart.

@@ -21,7 +21,7 @@
 // # The ledger is keys too
 //
 // The CRDT metadata, called the ledger, lies in databases that no client can select, under the names of the keys that
-// it describes (shard/ledger.go). Its changes are ordinary effects in the record of their command. So the AOF,
+// it describes (shard/site_ledger.go). Its changes are ordinary effects in the record of their command. So the AOF,
 // snapshots, Raft, rollback and the memory limit treat the ledger like any data, and commands that only read know
 // nothing of sites. The data has the value. The ledger has only the value's dot, unless writes conflict or add to a
 // counter.

@@ -9,7 +9,7 @@ import (
 	"hyperkv/shard/object"
 )
 
-// With a storage backend, a large collection is paged (shard/paging.go). It stays so while sites exchange only some of its members:
+// With a storage backend, a large collection is paged (shard/disk_paging.go). It stays so while sites exchange only some of its members:
 //
 //  1. Each end of a link fetches the leaves of the members that it names. Whoever needs all members has the value loaded whole.
 //  2. An outlet reads those members once before it sends, and so meets an unreadable leaf in time (unreadable.go).

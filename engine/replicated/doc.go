@@ -14,7 +14,7 @@
 // Commands run inside a serving epoch, an engine.Tenure, so no command checks its role under the shard's turn. A
 // session enters the tenure of a group before a command goes to its shards, and leaves when its commands have run. Any
 // change of a group's role or slots first ends the tenure, and waits until all sessions have left (state.go,
-// engine/tenure.go).
+// engine/cluster.go).
 //
 // A group's own log has a fence, which keeps the group from serving slots by a topology that is too old (state.go).
 //

@@ -18,7 +18,7 @@ import (
 )
 
 // sharing keeps settings, users, libraries and indexes the same on all nodes. A node has what its own files say, overridden by
-// Topology.Shared, and only adopt writes that. A change goes through the meta group (engine/sharedchange.go has the session's part):
+// Topology.Shared, and only adopt writes that. A change goes through the meta group (engine/cluster_shared.go has the session's part):
 //
 //  1. One goroutine takes all changes that wait, as one request with a random ID.
 //  2. It gives a scratch engine what the node would have under the newest topology, and runs the commands there.

@@ -11,7 +11,7 @@ import (
 	"hyperkv/internal/glob"
 )
 
-// This file counts the subscribers of other nodes for PUBSUB; see engine/remotesubscribers.go.
+// This file counts the subscribers of other nodes for PUBSUB; see engine/cluster_subscribers.go.
 
 const (
 	// clusterHostsMax is how many hosts of cluster clients a node remembers. A further host replaces any one of them.

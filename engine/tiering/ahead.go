@@ -9,7 +9,7 @@ import (
 	"hyperkv/shard/object"
 )
 
-// An aheadWriter writes the segments that go ahead of a checkpoint's batch (shard/ahead.go), in batches of their own.
+// An aheadWriter writes the segments that go ahead of a checkpoint's batch (shard/disk_ahead.go), in batches of their own.
 //
 // Each such value begins with a record in the directory that belongs to no database. The checkpoint's batch replaces that record. After
 // a crash in between, a start finds the previous checkpoint, and the sweeper drops the record with its segments.

@@ -9,7 +9,7 @@ import (
 )
 
 // A cache keeps the files of a backend within their budget, under storage_when_full: evict. Package shard chooses and deletes
-// the keys (diskeviction.go there). Owned by the goroutine that runs the Store, which changes the sizes only under Store.mu.
+// the keys (shard/disk_eviction.go). Owned by the goroutine that runs the Store, which changes the sizes only under Store.mu.
 type cache struct {
 	limitBytes int64 // storage_max_disk
 	reviewed   time.Time

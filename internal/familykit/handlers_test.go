@@ -12,7 +12,8 @@ import (
 
 // family returns the one that has a command.
 func family(command string) engine.Family {
-	return embedded.Families[slices.IndexFunc(embedded.Families, func(f engine.Family) bool {
+	all := embedded.Families()
+	return all[slices.IndexFunc(all, func(f engine.Family) bool {
 		return slices.ContainsFunc(f.Commands, func(c engine.Command) bool { return c.Name == command })
 	})]
 }

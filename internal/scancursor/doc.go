@@ -9,7 +9,7 @@
 //	│ shard  │ stamp │ crowd │ place             │ depth   │ tag     │
 //	└────────┴───────┴───────┴───────────────────┴─────────┴─────────┘
 //
-// shard/cursor.go explains the shard, engine/wholescan.go the stamp, and shard/keyspace/scan.go the other fields.
+// shard/call_cursor.go explains the shard, engine/cluster_scatter.go the stamp, and shard/keyspace/scan.go the other fields.
 //
 // The short form keeps as many bits of the place as the depth says, behind a 1 that marks how many they are, and gives
 // the shard 2, 4, 6 or 10 bits, as the field width says. So the short form grows by one bit when the keys double:

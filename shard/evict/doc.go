@@ -19,5 +19,5 @@
 // and learn from those that come back.
 //
 // Start with Rules in rules.go, then Chooser in chooser.go. survey.go samples keys and picks the victims, and
-// shard/eviction.go deletes them.
+// shard/memory_eviction.go deletes them.
 package evict

@@ -2,8 +2,8 @@
 //
 // A node forwards as an ordinary client of the leader. So WATCH, blocking commands, users and limits work at the leader
 // as for any client, and Raft's messages never wait behind forwarded commands. A command over the whole keyspace is
-// scattered in the same way, group by group, also to the node itself. The engine's side is in engine/forward.go and
-// engine/scatter.go. A forwarded command is an engine.Errand.
+// scattered in the same way, group by group, also to the node itself. The engine's side is in engine/cluster_forward.go and
+// engine/cluster_scatter.go. A forwarded command is an engine.Errand.
 //
 //	engine.Job ─► by leader ─► a connection from the pool ─► CLUSTER PROXY AS … ─► the errands ─► their replies
 //	                 ▲                                                                  │

@@ -8,7 +8,7 @@ import (
 	"hyperkv/resp"
 )
 
-// A command that may block is alone in its job. engine/resume.go says how such a command goes from leader to leader.
+// A command that may block is alone in its job. engine/cluster_resume.go says how such a command goes from leader to leader.
 
 var (
 	handedBackPrefix = []byte("*3\r\n")

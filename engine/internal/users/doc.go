@@ -12,7 +12,7 @@
 // come after it. One of them has to allow all of a command: its databases, its name, its keys and its channels.
 //
 // The package knows no commands but those of a Catalogue, and no sessions. Start with User in user.go, then Judge in
-// judge.go; what a rule means is in rules.go. engine/gate.go says when the engine asks for permission, and
-// engine/refusal.go what it asks. engine/accounts.go says where users come from, and which clients are disconnected
+// judge.go; what a rule means is in rules.go. engine/dispatch_gate.go says when the engine asks for permission, and
+// engine/acl_refusal.go what it asks. engine/acl_accounts.go says where users come from, and which clients are disconnected
 // when a user changes.
 package users

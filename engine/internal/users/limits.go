@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// Limits are the most that a user may use. Zero is no limit. Package users only keeps them: see engine/tenants.go.
+// Limits are the most that a user may use. Zero is no limit. Package users only keeps them: see engine/tenant.go.
 type Limits = config.TenantLimits
 
 const (

@@ -12,5 +12,5 @@
 // or BUSY, and a client that subscribes to every channel receives no message of an application.
 //
 // Start with client.go, the life of a connection, and then queries.go and lookup.go. What the port for data does for the same clients is
-// in engine/sentinelmode.go.
+// in engine/cluster_sentinel.go.
 package sentinel

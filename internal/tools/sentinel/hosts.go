@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The port for data needs to know on which hosts StackExchange.Redis uses Sentinel: see engine/stackexchange.go. That library
+// The port for data needs to know on which hosts StackExchange.Redis uses Sentinel: see engine/cluster_stackexchange.go. That library
 // does not tell a Sentinel its name, so every client counts that asks for the master and has not named another library.
 
 // hostMemory is how long a host counts after its last such connection has ended. It outlasts the library's pause before a reconnect.

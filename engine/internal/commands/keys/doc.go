@@ -13,7 +13,7 @@
 //	space.go     whole databases: DBSIZE, FLUSHDB, FLUSHALL, SWAPDB
 //	object.go    what a value is made of: OBJECT, MEMORY USAGE, DEBUG OBJECT
 //	transfer.go  a value on its way to another key; a large collection is copied ahead of
-//	             the command, by engine/transfer.go and shard/transfer.go
+//	             the command, by engine/loop_transfer.go and shard/change_transfer.go
 //	dump.go      DUMP and RESTORE; package engine/internal/values has the format
 //	migrate.go   MIGRATE: what it is asked for; departure.go: a key on its way to another server;
 //	             migrate/peers.go: the connections

@@ -1,6 +1,6 @@
 package search
 
-// A part that is built at a start tells its shard how much memory it still expects; see shard/indexreserve.go. The walk meets the
+// A part that is built at a start tells its shard how much memory it still expects; see shard/change_indexing.go. The walk meets the
 // keys in the order of their hashes, so those that it has seen are a fair sample.
 
 // unknownBytes is what a part expects before its first estimate. It exceeds every limit, and the sum for all parts does not overflow.
