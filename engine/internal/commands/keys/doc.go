@@ -16,6 +16,6 @@
 //	             the command, by engine/loop_transfer.go and shard/change_transfer.go
 //	dump.go      DUMP and RESTORE; package engine/internal/values has the format
 //	migrate.go   MIGRATE: what it is asked for; departure.go: a key on its way to another server;
-//	             migrate/peers.go: the connections
+//	             internal/tools/migrate/peers.go: the connections
 //	option.go    words and numbers among the arguments
 package keys
