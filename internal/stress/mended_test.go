@@ -102,6 +102,10 @@ var mendedStories = []string{
 	"seed=659909 setup=cross-slot shards=64 apps=sessions,deduplication value=100KB collections=few fill=400% events=firewall@2:1-1,stop@2:5-7 then=export,restart",
 	// What the audit of each shard keeps between two walks.
 	"seed=256853 setup=three-sites backend=lmdb shards=64 disk=cold apps=carts,publisher fill=40% events=pause-link@1:3-3,backup@3:4-10,stop@3:4-7 then=export",
+	// The tombstones of a pass whose sender is lost.
+	"seed=6288 setup=three-sites policy=allkeys-lrm shards=1 disk=advised apps=queue,publisher value=1MiB collections=few tags=hot fill=100% events=loss@0:7-10 then=refill",
+	// Sites that were apart merged a large collection at once.
+	"seed=754377 setup=two-sites policy=allkeys-arc limits=tenant apps=sessions,autocomplete value=100B collections=few fill=400% when=while-loading events=firewall@2:5-10,empty-volume@2:0-2,stop@2:6-11,unpeer@2:3-9",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {
