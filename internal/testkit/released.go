@@ -12,12 +12,16 @@ import (
 // ReleasedCommit is release 0.3.0, which has a lower cluster feature level than today's code.
 const ReleasedCommit = "fd2c052"
 
+// takeModules gives a release today's modules, and the one that only releases up to 0.6.0 import.
+const takeModules = `cp "$2/go.mod" "$2/go.sum" .
+go get github.com/KimMachineGun/automemlimit/memlimit@v1.0.2`
+
 // releasedBuild builds the commit $1 of the tree $2 into the file "hyperkv" of the current directory. The release
 // is built with today's modules, so that only those need to be served. It is not optimized, which saves compile time.
 const releasedBuild = `
 git -C "$2" archive -o "$PWD/source.tar" "$1"
 tar -xf source.tar
-cp "$2/go.mod" "$2/go.sum" .
+` + takeModules + `
 cp -R "$2/internal/liblmdb" internal
 cp "$2/persist/backend/lmdb/binding_system.go" persist/backend/lmdb/binding_powerdns.go
 sed -i.orig /SetSafeContext/d netio/transit.go
@@ -36,7 +40,7 @@ const CommitWithoutJSON = "55302a5"
 const lastReleaseBuild = `
 git -C "$2" archive -o "$PWD/source.tar" "$1"
 tar -xf source.tar
-cp "$2/go.mod" "$2/go.sum" .
+` + takeModules + `
 go build -buildvcs=false -pgo=off -tags "poll_opt,$3" -gcflags 'hyperkv/...=-N -l -dwarf=false' -ldflags '-s -w' -o hyperkv ./cmd/hyperkv`
 
 var (
