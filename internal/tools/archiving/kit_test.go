@@ -1,7 +1,6 @@
 package archiving
 
 import (
-	"cmp"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -27,7 +26,6 @@ type story struct {
 	*testing.T
 	dir, archive string
 	flags, env   []string // of each command on the archive
-	program      string   // of the servers, and of the backups of play; empty for this version
 	server       *testkit.Server
 	*testkit.Conn
 }
@@ -58,7 +56,7 @@ func (s *story) must(err error) {
 
 func (s *story) serve(dir string, flags ...string) (*testkit.Server, *testkit.Conn) {
 	s.Helper()
-	program := cmp.Or(s.program, testkit.Binary(s))
+	program := testkit.Binary(s)
 	server, err := testkit.LaunchServer(s, func(port int) testkit.ProcessSpec {
 		own := []string{"--host", "127.0.0.1", "--port", strconv.Itoa(port), "--metrics-port", "0", "--data-dir", dir, "--worker-threads", "2"}
 		return testkit.ProcessSpec{Program: program, Args: append(own, flags...), Dir: filepath.Dir(s.dir)}

@@ -1,6 +1,7 @@
 package archiving
 
 import (
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,11 +14,7 @@ import (
 func (s *story) play(steps string, flags []string, keep ...string) {
 	s.Helper()
 	backup := func(more ...string) {
-		spec := s.command(slices.Concat([]string{"backup", s.dir, "--to", s.archive}, keep, more)...)
-		spec.Program = s.program
-		if said, code := testkit.RunProcess(s, spec); code != 0 {
-			s.Fatal(said)
-		}
+		s.succeeds("", slices.Concat([]string{"backup", s.dir, "--to", s.archive}, keep, more)...)
 	}
 	for step := range strings.SplitSeq(steps, ", ") {
 		switch step {
@@ -72,18 +69,17 @@ func TestRetentionKeepsTheLastBackupWithKeys(t *testing.T) {
 	}
 }
 
-// The released version says of some empty backups that they have keys, so pruning has to look.
+// Release 0.3.0 says of some empty backups that they have keys, so pruning has to look. testdata/fd2c052.zip has the archives that
+// it has written in the flushStories without a backend.
 func TestRetentionExaminesReleasedArchives(t *testing.T) {
-	released := testkit.ReleasedBinary(t)
+	folderOf := strings.NewReplacer(",", "", " ", "-").Replace
 	for name, c := range flushStories {
 		if strings.Contains(c.flags, lmdb) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
-			s, flags := newStory(t), strings.Fields(c.flags)
-			s.program = released
-			s.start(flags...)
-			s.play(c.steps, flags)
+			s := newStory(t)
+			s.archive = filepath.Join(testkit.Unzip(t, "testdata/fd2c052.zip", t.TempDir()), folderOf(name))
 			s.succeeds("", "backup", "prune", s.archive, "--keep-last", "1")
 			s.holds(c.left)
 			s.succeeds(": ok", "backup", "verify", s.archive)
