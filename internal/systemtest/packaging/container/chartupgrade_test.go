@@ -14,9 +14,6 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// releasedCommit has the chart that users have installed.
-const releasedCommit = "219e053"
-
 var operatorCRD = flag.String("servicemonitor-crd", "", "a file with the Prometheus Operator's CRD of ServiceMonitor, to validate the chart's against")
 
 // plainCRD lets the API server store ServiceMonitors. It checks their metadata, and nothing of their spec.
@@ -44,13 +41,13 @@ func (a apiServer) defineServiceMonitors() {
 	})
 }
 
-// releasedChart unpacks the chart of releasedCommit, and returns its folder.
+// releasedChart unpacks the chart of the last release, and returns its folder.
 func releasedChart(t testing.TB) string {
 	needTools(t, "git")
 	dir := t.TempDir()
-	archive, err := exec.Command("git", "-C", repository, "archive", releasedCommit, "deploy/helm").Output()
+	archive, err := exec.Command("git", "-C", repository, "archive", testkit.LastReleaseCommit, "deploy/helm").Output()
 	if err != nil {
-		testkit.Lacking(t, "the test needs a clone with commit", releasedCommit, err)
+		testkit.Lacking(t, "the test needs a clone with commit", testkit.LastReleaseCommit, err)
 	}
 	must(t, os.WriteFile(dir+"/chart.tar", archive, 0o600))
 	shell(t, `tar -xf "$1/chart.tar" -C "$1"`, dir)
