@@ -77,7 +77,6 @@ type Cluster interface {
 	// FreshStatus asks all nodes how they are now.
 	FreshStatus(context.Context) *topology.Status
 	// SlotBytes has the leader of a group measure the keys of some of the group's slots.
-	// A leader of an older version cannot: the error is errors.ErrUnsupported then.
 	SlotBytes(ctx context.Context, group int, slots slot.Range) (int64, error)
 	// Recover plans how the cluster goes on after the loss of a majority, or begins to.
 	Recover(context.Context, topology.RecoveryRequest) (*topology.RecoveryPlan, error)

@@ -144,7 +144,7 @@ func (cs *clusterSession) forwardCommand(c *Command, args [][]byte, at int) outc
 		s.discard()
 	}
 	if f.blocks {
-		errand.Wait = f.expectWait(c, args)
+		errand.Wait = f.expectWait()
 	}
 	if awaitsCalls := errand.Epilogue != nil && s.tenancy.expectCalls(); awaitsCalls || c.standsAlone() {
 		s.suspend(waitPipeline)

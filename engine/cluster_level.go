@@ -3,19 +3,16 @@ package engine
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"hyperkv/engine/internal/users"
-	"hyperkv/internal/config"
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
 
-// A cluster stays at its feature level until a command needs a higher one, so that an upgrade can be rolled back until then.
-// Command.Level says what a command needs. If the cluster is below that level:
+// Above topology.LevelFloor, a cluster stays at its feature level until a command needs a higher one,
+// so that an upgrade can be rolled back until then. Command.Level says what a command needs. If the cluster is below that level:
 //
 //  1. The command is refused before it runs if the level cannot rise: a node does not know it, an operator holds it, or the meta
 //     group has no leader. EXEC is refused as a whole.
@@ -82,7 +79,7 @@ func (e *Engine) LevelOf(c *Command, args [][]byte) int {
 	if c.Level == nil || e.cluster == nil {
 		return 0
 	}
-	reached := max(int(e.cluster.levels.reached.Load()), topology.FirstLevel)
+	reached := max(int(e.cluster.levels.reached.Load()), topology.LevelFloor)
 	if reached >= topology.Level {
 		return 0
 	}
@@ -99,7 +96,7 @@ func AtLevel(level int) func(*Engine, [][]byte) int {
 
 // needsRaise reports whether the cluster is below a level that it may rise to. If it may not, the error is the refusal.
 func (e *Engine) needsRaise(level int) (bool, error) {
-	if level <= topology.FirstLevel || e.cluster == nil || int(e.cluster.levels.reached.Load()) >= level {
+	if level <= topology.LevelFloor || e.cluster == nil || int(e.cluster.levels.reached.Load()) >= level {
 		return false, nil
 	}
 	l, status := &e.cluster.levels, e.cluster.Status()
@@ -186,38 +183,4 @@ func (cs *clusterSession) awaitLevel(c *Command, args [][]byte) outcome {
 		return waitFor(waitPipeline)
 	}
 	return cs.retryLater(seen)
-}
-
-// UserLevel is the feature level that a cluster needs to share a user. An older node would fail to read the user, and go on
-// with the user's earlier rules.
-func UserLevel(u *users.User) int {
-	if u.HasNewerRules() {
-		return topology.SecondLevel
-	}
-	return topology.FirstLevel
-}
-
-// LevelToSet is the feature level that Set needs. Invalid rules need the first level.
-func (a *Accounts) LevelToSet(name string, rules []string) int {
-	u := a.Rules().New(name)
-	if account := a.Find(name); account != nil {
-		u = account.User()
-	}
-	u, err := a.Rules().Change(u, rules)
-	if err != nil {
-		return topology.FirstLevel
-	}
-	return UserLevel(u)
-}
-
-// LevelToLoad is the feature level that Load needs. A file that cannot be loaded needs the first level.
-func (a *Accounts) LevelToLoad() int {
-	text, err := config.ReadText(a.file, userFileBytesMax)
-	if err != nil {
-		return topology.FirstLevel
-	}
-	if all, err := a.Rules().Read(a.file, string(text)); err == nil && slices.ContainsFunc(all, (*users.User).HasNewerRules) {
-		return topology.SecondLevel
-	}
-	return topology.FirstLevel
 }

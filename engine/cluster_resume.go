@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
 	"sync/atomic"
@@ -244,8 +243,6 @@ func (c *Context) ExpectWait(millisLeft int64) {
 
 // A ForwardedWait describes an Errand that may block at its leader. Owned by whoever runs the Job, but for Withdrawn.
 type ForwardedWait struct {
-	// Repeatable reports whether the command means the same at any time. A command with "$" does not.
-	Repeatable bool
 	// Withdrawn asks for the reply at once, as after a timeout.
 	Withdrawn atomic.Bool
 
@@ -263,13 +260,12 @@ func (w *ForwardedWait) MillisLeft() int64 {
 
 // Resume notes that a leader has handed the command back, with so many milliseconds left.
 func (w *ForwardedWait) Resume(millisLeft int64) {
-	w.Repeatable, w.resumed, w.deadline = true, true, deadlineIn(millisLeft)
+	w.resumed, w.deadline = true, deadlineIn(millisLeft)
 }
 
 // expectWait prepares a batch whose only command may block.
-func (f *forwardBatch) expectWait(c *Command, args [][]byte) *ForwardedWait {
-	isNewest := func(arg []byte) bool { return bytes.HasPrefix(arg, []byte("$")) }
-	w := &ForwardedWait{Repeatable: c.Is(Write) || !slices.ContainsFunc(args, isNewest)}
+func (f *forwardBatch) expectWait() *ForwardedWait {
+	w := new(ForwardedWait)
 	if f.resumption = f.session.cluster.resumed; f.resumption != nil {
 		w.resumed, w.deadline = true, f.resumption.deadline
 	} else {

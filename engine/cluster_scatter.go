@@ -57,7 +57,7 @@ type scatterGather struct {
 	// Of a read over the whole cluster. position is that of the session's last page of SCAN, and then of this one.
 	position    scanPosition
 	handovers   uint64
-	checksPages bool // all nodes know CLUSTER PROXY PAGE
+	checksPages bool // leaders are to refuse a read under other handovers
 }
 
 func (x *scatterGather) run(w *resp.Writer) error {
@@ -211,10 +211,7 @@ func (x *scatterGather) turnPage(w *resp.Writer, cursor, stamp uint64, groups []
 	if cursor != 0 {
 		cursor |= stamp
 	}
-	// The next page of a whole scan may go to any node, and an older node would misread a short cursor.
-	if !x.whole || x.checksPages {
-		cursor = scancursor.Shorten(cursor)
-	}
+	cursor = scancursor.Shorten(cursor)
 	x.position = scanPosition{scancursor.Lengthen(cursor), x.handovers}
 	w.Array(2)
 	w.BulkString(strconv.FormatUint(cursor, 10))
@@ -311,7 +308,7 @@ func (x *scatterGather) tryRead(read tableRead) error {
 		return errPageRefused
 	}
 	if x.whole {
-		x.handovers, x.checksPages = status.Topology.Handovers, status.CheckLevel(topology.ThirdLevel) == nil
+		x.handovers, x.checksPages = status.Topology.Handovers, true
 	}
 	return read(status.Topology, groups)
 }

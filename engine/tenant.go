@@ -249,11 +249,7 @@ func (e *Engine) checkUser(account *users.Account, u *users.User, by *Session) e
 	if err := e.checkQuotaSupport(e.tenants.current().users[account], u.Limits().MemoryBytes, by != nil); err != nil {
 		return fmt.Errorf("user %s: %w", u.Name(), err)
 	}
-	if by == nil {
-		return nil
-	}
-	_, err := e.needsRaise(UserLevel(u))
-	return err
+	return nil
 }
 
 // TenantUsage is what a user or a database that has a limit uses of this server. A limit of 0 is none.

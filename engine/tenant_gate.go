@@ -289,7 +289,7 @@ func (c *Context) ReportScriptCalls() error {
 	return nil
 }
 
-// chargeReportedCalls takes in the reply of ReportScriptCalls. That of an older leader has no counts.
+// chargeReportedCalls takes in the reply of ReportScriptCalls.
 func chargeReportedCalls(s *Session, user string, reply []byte) {
 	table, calls := s.engine.tenants.current(), &s.tenancy.calls
 	report, _, _ := resp.ReadValue(reply)

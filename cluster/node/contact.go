@@ -105,7 +105,9 @@ func (n *Node) hello() hello {
 
 func (n *Node) answerHello(_ context.Context, theirs hello) (hello, error) {
 	if theirs.Node.ID != "" { // or else it only asks
-		n.hear(theirs)
+		if err := n.hear(theirs); err != nil {
+			return hello{}, err
+		}
 	}
 	mine := n.hello()
 	if t := n.Topology(); t != nil && theirs.Cluster == t.ID && theirs.Report.Epoch < t.Epoch && t.Node(theirs.Node.ID) != nil && mine.Report.Links.Misses(theirs.Node.ID) {
@@ -119,8 +121,8 @@ func (n *Node) answerHello(_ context.Context, theirs hello) (hello, error) {
 // answeredTopologyBytesMax is the largest topology that an answer takes along.
 const answeredTopologyBytesMax = 4 << 20
 
-// hear takes in a hello.
-func (n *Node) hear(h hello) {
+// hear takes in a hello. The error is topology.ErrBelowFloor.
+func (n *Node) hear(h hello) error {
 	t, id := n.Topology(), h.Node.ID
 	rival := n.isRival(&h)
 	switch {
@@ -133,11 +135,14 @@ func (n *Node) hear(h hello) {
 			"node", topology.Name(id), "address", h.Node.ClusterAddress())
 	}
 	if id == n.id || rival {
-		return
+		return nil
 	}
 	if isOutcast(t, &h) {
 		n.dismiss(t, h)
-		return
+		return nil
+	}
+	if err := h.Node.CheckFloor(); err != nil {
+		return err
 	}
 	if h.Topology != nil {
 		_, _ = n.answerTopology(n.ctx, id, h.Topology) // as after a push
@@ -162,6 +167,7 @@ func (n *Node) hear(h hello) {
 		c.pushing = true
 		go n.push(&h, t)
 	}
+	return nil
 }
 
 // push gives a node a newer topology. If that fails, its next hello brings another try.
@@ -198,13 +204,14 @@ func (n *Node) sayHello(id string) bool {
 		return false
 	}
 	if err == nil {
-		n.hear(h) // before the node counts as reachable: see isBehind
+		err = n.hear(h) // before the node counts as reachable: see isBehind
 	}
 	defer n.host.Changed()
 	n.contacts.mu.Lock()
 	defer n.contacts.mu.Unlock()
 	c := n.contacts.of(id)
-	c.refused, c.mismatched, c.displaced = errors.Is(err, syscall.ECONNREFUSED), peer.IsMismatch(err, id), peer.IsMisdirected(err, id)
+	c.refused, c.displaced = errors.Is(err, syscall.ECONNREFUSED), peer.IsMisdirected(err, id)
+	c.mismatched = peer.IsMismatch(err, id) || errors.Is(err, topology.ErrBelowFloor)
 	if c.trouble = ""; err != nil {
 		c.trouble = fmt.Sprintf("%.300s", err)
 	}

@@ -43,7 +43,7 @@ func (r refusal) Unwrap() error { return r.error }
 // Probe looks around before Start, and says how many shards the node's cluster has; 0 if that is not known.
 func (n *Node) Probe() (shards int, err error) {
 	if t := n.o.Known; t != nil {
-		return t.Rules.Shards, cmp.Or(n.agree(t.Rules, "in its cluster"), n.findTwin(t))
+		return t.Rules.Shards, cmp.Or(n.agree(t.Rules, "in its cluster"), n.findTwin(t), n.findOutdated(t))
 	}
 	addresses, _ := n.resolveSeeds()
 	answers, _ := n.greetAll(addresses, hello{})
@@ -111,7 +111,9 @@ func (n *Node) seekMembers() error {
 		err = nil
 	}
 	for _, h := range answers {
-		if n.hear(h); addresses != nil && h.Cluster != "" && h.Cluster != t.ID {
+		if outdated := n.hear(h); outdated != nil {
+			err = outdated
+		} else if addresses != nil && h.Cluster != "" && h.Cluster != t.ID {
 			err = fmt.Errorf("%s belongs to another cluster of the same name", h.Node.ClusterAddress())
 		}
 	}
@@ -143,11 +145,12 @@ func (n *Node) seekCluster() error {
 	asked := n.o.Now()
 	answers, silent := n.greetAll(append(seeds, n.acquaintances()...), n.hello())
 	var member *hello
-	var clocks, rivals error
+	var outdated, clocks, rivals error
 	for _, i := range rand.Perm(len(answers)) {
 		h := &answers[i]
-		n.hear(*h)
-		if off := n.clockDifference(*h, asked).Abs(); off > ClockOffMax {
+		if err := n.hear(*h); err != nil {
+			outdated = err
+		} else if off := n.clockDifference(*h, asked).Abs(); off > ClockOffMax {
 			clocks = fmt.Errorf("the clocks of this node and of %q differ by more than %v: set them", topology.Name(h.Node.ID), ClockOffMax)
 		} else if h.Cluster != "" {
 			if member != nil && member.Cluster != h.Cluster {
@@ -163,8 +166,8 @@ func (n *Node) seekCluster() error {
 		n.freshness.joining.Store(err == nil)
 		return err
 	}
-	if n.freshness.joining.Store(false); rivals != nil {
-		return rivals
+	if n.freshness.joining.Store(false); rivals != nil || outdated != nil {
+		return cmp.Or(rivals, outdated)
 	}
 	if alone, err := n.bootstrapAlone(); alone {
 		return err
@@ -276,6 +279,9 @@ func (n *Node) answerJoin(ctx context.Context, newcomer topology.Node) (refused 
 			return refusal{topology.ErrBringsData}
 		}
 		if err := t.AdmitsSite(newcomer.Site); err != nil {
+			return refusal{err}
+		}
+		if err := newcomer.CheckFloor(); err != nil {
 			return refusal{err}
 		}
 		if newcomer.Level < t.Level {

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"sync"
@@ -27,7 +26,7 @@ func (n *Node) checkLost(ctx context.Context, base *topology.Topology, plan *top
 			switch sign, err := Ask[string](ctx, n, survivor, "liveness", base.Node(lost)); {
 			case sign != "":
 				errs[i] = fmt.Errorf("node %q answers, so it is not lost: %s. %s", topology.Name(lost), sign, topology.NotLostRemedy)
-			case err != nil && !errors.Is(err, errors.ErrUnsupported): // an older version cannot tell
+			case err != nil:
 				errs[i] = fmt.Errorf("%w: node %s has not said whether it hears node %s (%v)", topology.ErrUnsettled, topology.Name(survivor), topology.Name(lost), err)
 			}
 		})

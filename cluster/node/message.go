@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"sync"
 	"time"
 
@@ -29,14 +28,6 @@ const (
 	// partPatience is for how long the beginning of a message is kept while no more of it comes.
 	partPatience = 30 * time.Second
 )
-
-// unknownMessage is in the error with which every version answers a kind that it lacks.
-const unknownMessage = "knows no message"
-
-// An unsupportedError is the answer of a version that lacks a kind. It is errors.ErrUnsupported.
-type unsupportedError struct{ error }
-
-func (e unsupportedError) Unwrap() []error { return []error{e.error, errors.ErrUnsupported} }
 
 var errMalformed = errors.New("a message of another node is malformed")
 
@@ -63,12 +54,12 @@ func (n *Node) Call(ctx context.Context, to, kind string, message []byte) (answe
 	}
 	number, bulk, offset := rand.Uint64(), len(message) >= bulkBytes, 0
 	for ; offset+partBytes < len(message); offset += partBytes {
-		if _, err := n.network.Call(ctx, to, bulk, encodePart(kind, number, message, offset)); err != nil {
+		if _, err := (checkedNetwork{n}).Call(ctx, to, bulk, encodePart(kind, number, message, offset)); err != nil {
 			return nil, err
 		}
 	}
 	// Outside the loop, so that a long message can be collected while its answer is awaited.
-	return n.network.Call(ctx, to, bulk, encodePart(kind, number, message, offset))
+	return checkedNetwork{n}.Call(ctx, to, bulk, encodePart(kind, number, message, offset))
 }
 
 func encodePart(kind string, number uint64, message []byte, offset int) []byte {
@@ -84,13 +75,16 @@ func (n *Node) handle(ctx context.Context, from string, request []byte) ([]byte,
 	if !n.admits(from, request) {
 		return nil, errNoMember
 	}
+	if err := n.checkPeer(from, request); err != nil {
+		return nil, err
+	}
 	if len(request) == 0 || request[0] != 0 {
 		return n.groups.Handle(ctx, from, request)
 	}
 	kind, part, _ := bytes.Cut(request[1:], []byte("\n"))
 	h := n.messages.handlers[string(kind)]
 	if h == nil {
-		return nil, fmt.Errorf("node %s %s %.32q", topology.Name(n.id), unknownMessage, kind)
+		return nil, fmt.Errorf("node %s knows no message %.32q", topology.Name(n.id), kind)
 	}
 	message, whole, err := n.messages.assemble(part)
 	if !whole {
@@ -141,8 +135,6 @@ func Ask[A any](ctx context.Context, n *Node, to, kind string, question any) (an
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &answer)
-	} else if strings.Contains(err.Error(), unknownMessage) {
-		err = unsupportedError{err}
 	}
 	return answer, err
 }

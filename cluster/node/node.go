@@ -143,7 +143,7 @@ func New(o Options) *Node {
 		PreviousPassword: o.PreviousPassword, PasswordOptional: o.PasswordOptional, Lock: n.lock, Key: o.Key, KeyOf: n.keyOf,
 		Misdirected: func() { n.quietRounds.Store(0) }, Refused: n.noteRefusedCaller,
 	})
-	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: n.network, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
+	n.groups = group.NewNode(group.NodeOptions{ID: n.id, Network: checkedNetwork{n}, Timeout: o.Rules.ElectionTimeout(), Logger: o.Logger})
 	n.contacts.byID, n.messages.handlers, n.meta.node = map[string]*contact{}, map[string]Handler{}, n
 	n.offered.Store(o.Known)
 	n.recallClientCards()

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -56,8 +55,7 @@ func (n *Node) whyRemoved(old, t *topology.Topology) error {
 // admits reports whether a request is handled. A member that this node has yet to hear of tries again.
 func (n *Node) admits(from string, request []byte) bool {
 	t := n.offered.Load()
-	return t == nil || len(t.Recoveries) == 0 || t.Node(from) != nil ||
-		slices.ContainsFunc([]string{"\x00hello\n", "\x00join\n", "\x00topology\n"}, func(kind string) bool { return bytes.HasPrefix(request, []byte(kind)) })
+	return t == nil || len(t.Recoveries) == 0 || t.Node(from) != nil || isForStrangers(request)
 }
 
 // dismiss is hear for an outcast.
@@ -77,7 +75,7 @@ func (n *Node) dismiss(t *topology.Topology, h hello) {
 	go func() {
 		ctx, cancel := context.WithTimeout(n.ctx, changePatience)
 		defer cancel()
-		if farewell := t.Farewell(n.o.Self, h.Rules, epoch, h.Node.Level); farewell != nil {
+		if farewell := t.Farewell(n.o.Self, h.Rules, epoch); farewell != nil {
 			_, _ = n.Call(ctx, h.Node.ID, "topology", farewell.Encode()) // the next hello brings another try
 		}
 		n.contacts.mu.Lock()
@@ -104,7 +102,7 @@ func (n *Node) seekOutcasts() {
 		answers, _ := n.greetAll(addresses, hello{}) // silence is what is hoped for
 		for _, h := range answers {
 			if h.Cluster == t.ID && (n.isRival(&h) || isOutcast(t, &h)) {
-				n.hear(h)
+				_ = n.hear(h) // which refuses neither
 			}
 		}
 	}

@@ -167,7 +167,7 @@ func (n *Node) surveyOf(ctx context.Context, member topology.Node) (*topology.Su
 		if err != nil || h.Node.ID != member.ID || n.isRival(&h) {
 			return nil, nil
 		}
-		if n.hear(h); h.Node.Level < topology.ThirdLevel {
+		if n.hear(h) != nil { // the plan says that the node is too old
 			return &topology.Survey{Node: h.Node}, nil
 		}
 	}

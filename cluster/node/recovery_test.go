@@ -191,9 +191,9 @@ func TestLostNodeOfAnOlderVersionBlocksNoRecovery(t *testing.T) {
 		for _, m := range machines {
 			m.replicas = 2
 		}
-		machines[0].level = topology.FirstLevel
 		startAll(t, machines, "192.0.2.", "headless")
-		stop(machines[0])
+		storeAtLevel(machines, topology.LevelFirst)
+		restart(machines[1:]...)
 		time.Sleep(3 * time.Second)
 		if plan := machines[1].beginRecovery(machines[0]); plan.MetaLost || len(plan.Groups) == 0 {
 			t.Errorf("%+v", plan)
@@ -290,20 +290,18 @@ func TestNodeBehindABrokenLinkIsNotLost(t *testing.T) {
 	}
 }
 
-// The survivor that does not say may be the only one that hears a node. Only an older version is excused.
+// The survivor that does not say may be the only one that hears a node.
 func TestRecoveryWaitsForEachSurvivorsWord(t *testing.T) {
 	stalls := func(ctx context.Context, _ string, _ []byte) ([]byte, error) {
 		node.Pause(ctx, time.Minute, nil)
 		return nil, errors.New("too late")
 	}
-	for want, handler := range map[error]node.Handler{topology.ErrUnsettled: stalls, nil: nil} {
-		simulate(t, 5, func(t *testing.T, machines []*machine) {
-			machines[1].handlers = map[string]node.Handler{"liveness": handler}
-			startFive(t, machines)
-			time.Sleep(5 * time.Second)
-			if _, err := machines[0].Recover(t.Context(), topology.RecoveryRequest{Lost: []string{"n2", "n3", "n4"}}); !errors.Is(err, want) {
-				t.Errorf("%v instead of %v", err, want)
-			}
-		})
-	}
+	simulate(t, 5, func(t *testing.T, machines []*machine) {
+		machines[1].handlers = map[string]node.Handler{"liveness": stalls}
+		startFive(t, machines)
+		time.Sleep(5 * time.Second)
+		if _, err := machines[0].Recover(t.Context(), topology.RecoveryRequest{Lost: []string{"n2", "n3", "n4"}}); !errors.Is(err, topology.ErrUnsettled) {
+			t.Error(err)
+		}
+	})
 }

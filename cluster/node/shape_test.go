@@ -33,7 +33,7 @@ func TestNodeWithoutRoomBlocksGrowth(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			settle(t, machines)
 		}
-		if top := machines[0].Topology(); top.Meta() != 2 || top.Level != topology.FirstLevel {
+		if top := machines[0].Topology(); top.Meta() != 2 {
 			t.Errorf("the refusals have changed the topology: %+v", top)
 		}
 		if err := machines[0].reshard(4); err != nil {

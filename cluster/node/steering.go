@@ -141,7 +141,8 @@ func partition(all []string, test func(string) bool) (passed, failed []string) {
 	return passed, failed
 }
 
-// govern keeps the node's card in the topology. While the node leads the meta group, it places replicas, leads and slots.
+// govern keeps the node's card in the topology, and the level at the floor or above.
+// While the node leads the meta group, it places replicas, leads and slots.
 func (n *Node) govern() {
 	for waiting := 0; Tick(n.ctx, steerEvery, nil); {
 		t := n.Topology()
@@ -157,7 +158,7 @@ func (n *Node) govern() {
 				return nil
 			})
 		}
-		if n.replicaOf(t, t.Meta()).leadingSince.Load() == 0 {
+		if n.riseToFloor(t); n.replicaOf(t, t.Meta()).leadingSince.Load() == 0 {
 			continue
 		}
 		s := n.Status()

@@ -44,7 +44,6 @@ func IsMismatch(err error, to string) bool {
 const tlsHandshakeRecord = 0x16
 
 // isOneSidedTLS reports whether an error of a handshake, that of TLS included, says that only one of two nodes uses TLS.
-// An older version just hangs up.
 func isOneSidedTLS(err error) bool {
 	record, isRecord := errors.AsType[tls.RecordHeaderError](err)
 	return errors.Is(err, errOneSidedTLS) || isRecord && strings.HasPrefix(magic, string(record.RecordHeader[:]))

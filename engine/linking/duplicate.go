@@ -19,7 +19,7 @@ import (
 //
 //	a single server   "server " and a random text, which is new at each start
 //	a cluster         "cluster " and its ID, the same on all nodes; after a recovery also recoveryMark and the epoch of that
-//	""                the first release, or a node that has not joined its cluster yet
+//	""                a node that has not joined its cluster yet
 //
 // A port without a password knows its peers by their instances, so no client is shown one.
 //
@@ -84,8 +84,8 @@ var errLeftBehind = errors.New("the node is no member of the site's cluster sinc
 // peers.mu.
 func (id *identity) checkRecovery(instance string) error {
 	cluster, number, _ := strings.Cut(instance, recoveryMark)
-	epoch, _ := strconv.ParseUint(number, 10, 64)                              // 0 without a recovery
-	if (cluster == id.recovered || instance == "") && epoch < id.recoveredAt { // the first release is no member after a recovery
+	epoch, _ := strconv.ParseUint(number, 10, 64) // 0 without a recovery
+	if (cluster == id.recovered || instance == "") && epoch < id.recoveredAt {
 		return errLeftBehind
 	}
 	if epoch > 0 {

@@ -23,9 +23,9 @@ func TestInstancesDiffer(t *testing.T) {
 	f("cluster a", "cluster a", false)
 	f("cluster a", "cluster b", true)
 	f("cluster a", "server a", true)
-	f("", "", false)          // the first release
-	f("server a", "", true)   // one server is not of two releases
-	f("cluster a", "", false) // but one cluster is, during an upgrade
+	f("", "", false)
+	f("server a", "", true)
+	f("cluster a", "", false) // a node that has yet to join
 }
 
 func TestClosedLinkDoesNotHideTheRefusalOfADuplicate(t *testing.T) {
@@ -61,7 +61,7 @@ func TestNodesThatARecoveryHasLeftBehindAreRefused(t *testing.T) {
 	f("cluster a", false)
 	f(RecoveredClusterID("cluster a", 7), false)
 	f("cluster a", true)
-	f("", true) // the first release
+	f("", true)
 	f(RecoveredClusterID("cluster a", 20), false)
 	f(RecoveredClusterID("cluster a", 7), true)
 	f(RecoveredClusterID("cluster a", 20), false)

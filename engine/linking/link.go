@@ -14,6 +14,7 @@ import (
 	"hyperkv/engine"
 	"hyperkv/engine/merging"
 	"hyperkv/internal/clock"
+	"hyperkv/internal/topology"
 )
 
 // A link is a connection between a desk and one at another site. Who has made it sends a merging.PartitionSet, and is
@@ -76,6 +77,12 @@ func (s *Site) awaitFrame(conn *sitelink.Conn, hear func(beat []byte) error) err
 			return err
 		}
 	}
+}
+
+// errBelowFloor is the refusal of a site that has named a level. A cluster of 0.6.0 whose level is held names that level. The text must
+// fit the 200 bytes that a site shows.
+func errBelowFloor(level int) error {
+	return fmt.Errorf("it has feature level %d, and %w, or release the hold on its level", level, topology.ErrBelowFloor)
 }
 
 var errOtherLevel = errors.New("its feature level has changed")
@@ -172,6 +179,8 @@ func (l *link) ask(wanted merging.PartitionSet) (given merging.PartitionSet, err
 	answer, l.level, err = l.desk.site.receiveFirst(l.conn)
 	switch why := answer[copy(given[:], answer):]; {
 	case err != nil:
+	case l.level < topology.LevelFloor:
+		err = errBelowFloor(l.level)
 	case len(why) > 0:
 		err = fmt.Errorf("it says of this site: %.200s", why)
 	case given.IsEmpty() || given.And(wanted) != given:
@@ -311,6 +320,9 @@ func (s *Site) serve(conn *sitelink.Conn) {
 		return
 	}
 	addresses, reach, err := s.peers.reach(conn.Site)
+	if err == nil && level < topology.LevelFloor {
+		err = errBelowFloor(level)
+	}
 	if err != nil {
 		_, _ = conn.Send(append(none[:], err.Error()...))
 		return

@@ -169,9 +169,9 @@ func (ps *peers) beat(level int) (beat []byte) {
 // levelOf returns the feature level that a beat names.
 func levelOf(beat []byte) int {
 	if len(beat) < 2 || beat[0] != 0 {
-		return topology.FirstLevel
+		return topology.LevelFirst
 	}
-	return max(int(beat[1]), topology.FirstLevel)
+	return max(int(beat[1]), topology.LevelFirst)
 }
 
 // configured returns the sites that site_peers names.

@@ -99,7 +99,7 @@ func TestAcknowledgementMeetsDeletion(t *testing.T) {
 
 func TestOlderSiteExchangesPositions(t *testing.T) {
 	w := newWorld(t, 1, 2, "k")
-	w.olderLevel, w.sites[0].isOlder = topology.SixthLevel, true
+	w.olderLevel, w.sites[0].isOlder = topology.LevelSketches, true
 	w.sites[0].restart(0)
 	w.tells(fourJobs + "1 XREADGROUP GROUP g c STREAMS k >; 1 XACK k g 5-1 6-2 7-1")
 	w.carry(w.sites[0], w.sites[1], allSteps&^stepTake)

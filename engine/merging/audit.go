@@ -231,7 +231,7 @@ func (in *Inlet) compare() {
 			continue
 		}
 		theirs.published = mine.published // it is compared again when either is another
-		level := topology.FirstLevel
+		level := topology.LevelFirst
 		if theirs.isFull {
 			level = in.level
 		}

@@ -306,7 +306,7 @@ func (s *site) checkOlderForm() {
 
 // makeOlder lets the site stand for one of the last release without journals.
 func (s *site) makeOlder() {
-	s.isOlder, s.olderLevel = true, topology.SixthLevel
+	s.isOlder, s.olderLevel = true, topology.LevelSketches
 	for _, other := range s.sites {
 		s.connect(s, other)
 		s.connect(other, s)

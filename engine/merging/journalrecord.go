@@ -22,11 +22,11 @@ type journalNote struct {
 	vintage  uint64
 }
 
-// keepsJournals reports whether writes go into journals: all sites and nodes must be able to read those. A stored level does not count
-// against that. It may be as outdated as the values are, and then a write in the older form would replace the current value.
+// keepsJournals reports whether writes go into journals: all sites and nodes must be able to read those. Neither a stored
+// level nor an unknown one counts against that. The values may then be outdated, and a write in the older form would replace the current value.
 func (b *Book) keepsJournals() bool {
 	l := &b.levels
-	return !slices.ContainsFunc(l.peers, func(site int) bool { return l.named[site] == 0 || l.isHeard[site] && l.named[site] < dotsLevel }) &&
+	return !slices.ContainsFunc(l.peers, func(site int) bool { return l.isHeard[site] && l.named[site] < dotsLevel }) &&
 		!slices.ContainsFunc(b.outlets, func(o *Outlet) bool { return o.level < dotsLevel }) && b.engine.CheckLevel(dotsLevel) == nil
 }
 

@@ -26,14 +26,17 @@ import (
 //  4. When no peer is older any more, each value of a withheld partition is reissued. A document gets a tombstone named nameReissue.
 //     Whoever has not seen that is sent all of the document, and takes it if it has none. Any other value is written again. Until then
 //     step 2 goes on, so that no edit arrives before its value.
+//
+// Package linking makes no link with a site below topology.LevelFloor. So a gate up to the floor waits for no peer's first link. It
+// closes only for a level that was stored or relayed, and for partitions that an earlier release has withheld.
 
 const (
-	documentLevel = topology.FifthLevel
+	documentLevel = topology.LevelJSON
 	// lastGatedLevel is the highest level that has brought types.
-	lastGatedLevel = topology.SixthLevel
+	lastGatedLevel = topology.LevelSketches
 	gateCount      = lastGatedLevel - documentLevel + 1
 	// Sites below dotsLevel settle live values, and read only widened vectors.
-	dotsLevel = topology.SeventhLevel
+	dotsLevel = topology.LevelDots
 )
 
 var nameReissue = []byte{datatype.TagReissue}
@@ -41,7 +44,7 @@ var nameReissue = []byte{datatype.TagReissue}
 // levelOf is the level that a site needs for a type. A site with this version's level is refused nothing.
 func levelOf(t object.Type) int {
 	if t == object.None {
-		return topology.FirstLevel
+		return topology.LevelFirst
 	}
 	return min(datatype.Of(t).Level, lastGatedLevel)
 }
@@ -206,6 +209,7 @@ func (b *Book) findPeerRefusal(level int) error {
 	}
 	for _, site := range b.levels.peers {
 		switch named := int(b.levels.named[site]); {
+		case named == 0 && level <= topology.LevelFloor: // a site with less gets no link
 		case named == 0:
 			return resp.Error(fmt.Sprintf("ERR %s wait until site %d has connected and named its feature level", writesOf(level), site))
 		case named < level:

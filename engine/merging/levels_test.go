@@ -11,7 +11,8 @@ import (
 	"hyperkv/shard/object"
 )
 
-// newWorldOfLevels has sites that know no levels but those which their links tell. The sites that are named are older.
+// newWorldOfLevels has sites that know no levels but those which their links tell. The sites that are named are older. Only earlier
+// releases make links below the floor; here they stand for the next type, and leave the marks that those releases have stored.
 func newWorldOfLevels(t *testing.T, seed uint64, sites int, older ...int) *world {
 	w := newWorld(t, seed, 0, "k", "{k}l", "{k}text")
 	w.learnsLevels = true
@@ -36,7 +37,7 @@ func (s *site) convert(commands ...string) {
 // upgrade starts an older site anew, without the levels that only today's code stores.
 func (s *site) upgrade() {
 	for _, key := range s.keys {
-		if t := s.ask("TYPE", key); levelOf(object.TypeNamed([]byte(t))) > max(s.olderLevel, topology.FirstLevel) {
+		if t := s.ask("TYPE", key); levelOf(object.TypeNamed([]byte(t))) > max(s.olderLevel, topology.LevelFirst) {
 			s.fail("the older site %d was sent a value of the type %s", s.number, t)
 		}
 	}
@@ -49,22 +50,12 @@ func (s *site) upgrade() {
 	s.restart(0)
 }
 
-const (
-	unnamedSite = "ERR JSON writes wait until site 2 has connected and named its feature level"
-	olderSite   = "ERR JSON writes need feature level 5 at every site: upgrade site 2, or release the hold on its level"
-)
+const olderSite = "ERR JSON writes need feature level 5 at every site: upgrade site 2, or release the hold on its level"
 
-func TestDocumentsAreRefusedUntilEveryPeerHasNamedItsLevel(t *testing.T) {
+func TestTypesUpToTheFloorWaitForNoPeer(t *testing.T) {
 	w := newWorldOfLevels(t, 1, 3)
-	a := w.sites[0]
-	a.convert("JSON.SET k $ [1]")
-	w.tells("sync 1 3; 1 JSON.SET k $[0] 2 → " + unnamedSite + "; 3 JSON.GET k → [1]")
-	if got := a.do("RESTORE", "{k}l", "0", a.ask("DUMP", "k")); got != unnamedSite {
-		t.Errorf("RESTORE: %s", got)
-	}
-	w.tells("sync; 1 JSON.SET k $[0] 2")
-	a.restart(0) // and need not hear the levels again
-	w.tells("1 JSON.ARRAPPEND k $ 3; k = [2,3]")
+	w.tells("1 JSON.SET k $ [1] → OK; 1 TOPK.RESERVE {k}l 5 → OK; sync 1 3; 1 TOPK.ADD {k}l a; 3 TOPK.ADD {k}l b; sync; k = [1]")
+	w.tells("2 TOPK.QUERY {k}l a b → [t t]") // by a journal, in which no addition is lost
 	w.finish()
 }
 
@@ -156,18 +147,4 @@ func TestSitesAgreeAfterAnUpgrade(t *testing.T) {
 		w.expireAll()
 		w.end()
 	})
-}
-
-func TestOlderSiteThatHasWrittenJoinsOnceItIsUpgraded(t *testing.T) {
-	w := newWorld(t, 1, 1, "k")
-	w.tells("1 SADD k a; settle")
-	older := w.addSite()
-	w.olderLevel, older.isOlder = topology.FifthLevel, true
-	w.tells("2 SADD k b; sync; 1 SCARD k → 1; 2 SCARD k → 1")
-	if !strings.Contains(w.log.String(), "until it is upgraded") {
-		t.Errorf("the server log has %s", &w.log)
-	}
-	older.upgrade()
-	w.tells("k = {a b}")
-	w.finish()
 }

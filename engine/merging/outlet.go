@@ -61,8 +61,6 @@ type Outlet struct {
 	// mayHoldOverdue is that of the Book, as of the beginning of this Gather.
 	mayHoldOverdue bool
 
-	warnedOfJoiner bool
-
 	// refs and names are the memory of appendKeys.
 	refs  []nameRef
 	names []named
@@ -297,7 +295,7 @@ func (o *Outlet) tick() {
 			to.owed, to.owedTicks = append(to.owed[:0], p.seen...), 0
 		}
 		to.offer = !to.wanted && to.owedTicks%relayTicks == 1 && !to.seen.Covers(p.horizon.Floor) &&
-			(o.level >= dotsLevel || p.seen.Covers(to.floor) && !o.refusesJoiner(p, to)) // see takesFirst
+			(o.level >= dotsLevel || p.seen.Covers(to.floor)) // see takesFirst
 		to.relays = len(p.ahead) > 0 && (to.relays || to.beganTick <= p.aheadTick && o.book.ticks-p.aheadTick >= relayTicks)
 		if to.offer || to.relays || o.postponed.Has(number) || to.owedTicks >= relayTicks || to.digests != p.digest.published {
 			o.makeDue(number)
@@ -457,7 +455,7 @@ func (o *Outlet) appendDigest(dst []byte, p *partition, to *peer) []byte {
 	if d := &p.digest; to.digests != d.published {
 		kind, level := byte(kindFullDigest), min(o.level, topology.Level)
 		if level < documentLevel || o.book.levels.withholds(p.number, level) {
-			kind, level = kindDigest, topology.FirstLevel
+			kind, level = kindDigest, topology.LevelFirst
 		}
 		dst, to.digests = binary.LittleEndian.AppendUint64(o.beginMessage(dst, kind, p, d.seen), d.sumAt(level)), d.published
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"hyperkv/engine/internal/datatype"
-	"hyperkv/internal/topology"
 	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
@@ -54,17 +53,6 @@ func (in *Inlet) takesFirst(p *partition) bool {
 		return lacksTheirs
 	}
 	return in.book.site > in.site
-}
-
-// refusesJoiner reports whether a site of 0.5.0 or older is to wait for its upgrade. Once it had the partition, its own writes and
-// removals would replace what it had never seen.
-func (o *Outlet) refusesJoiner(p *partition, to *peer) bool {
-	refuses := o.level < topology.SixthLevel && !p.seen.Covers(to.seen)
-	if refuses && !o.warnedOfJoiner {
-		o.warnedOfJoiner = true
-		o.book.log.Warn("a site of 0.5.0 or older has written before it had the data, and gets none of those partitions until it is upgraded", "site", o.site)
-	}
-	return refuses
 }
 
 // withdrawAdoptedNumber lets a counter of the other sites replace the number that this server had before it became a site.

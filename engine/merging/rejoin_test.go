@@ -53,7 +53,7 @@ var absences = map[string]struct {
 		w.sites[2].restoreTo(0)
 	}},
 	"empty beside older sites": {false, func(w *world, shared, missed string) {
-		w.olderLevel, w.sites[0].isOlder, w.sites[1].isOlder = topology.SixthLevel, true, true
+		w.olderLevel, w.sites[0].isOlder, w.sites[1].isOlder = topology.LevelSketches, true, true
 		w.tells("3 SET {k}own v; " + shared + "; " + missed + "; settle")
 		w.sites[2].restoreTo(0)
 	}},
@@ -90,7 +90,7 @@ var absences = map[string]struct {
 
 // share plays steps until they are stable. settles says that the sites drop their dots meanwhile, as beside an earlier release.
 func (w *world) share(steps string, settles bool) {
-	w.olderLevel = topology.SixthLevel
+	w.olderLevel = topology.LevelSketches
 	for _, s := range w.sites {
 		s.isOlder = settles
 	}
@@ -339,7 +339,7 @@ func TestOlderSiteIsSentTheDeadlinesOfFieldsWithTheirValues(t *testing.T) {
 	w := newWorld(t, 1, 2, "k")
 	w.tells("1 HSET k f a; 1 HINCRBY k n 5; 1 HPEXPIREAT k 1800000090000 FIELDS 2 f n; settle")
 	older := w.addSite()
-	w.olderLevel, older.isOlder = topology.SixthLevel, true
+	w.olderLevel, older.isOlder = topology.LevelSketches, true
 	w.tells("sync; 1 HINCRBY k n 1; sync")
 	if notes := older.describe("k"); strings.Contains(notes, "timed") {
 		t.Errorf("the older site has %s", notes)
@@ -470,7 +470,7 @@ func TestNewSitesClaimNothingOfTheLostOnes(t *testing.T) {
 // The sites sweep their tombstones at different times, and settle dots only some of the time.
 func TestSitesAgreeWhileAnOlderOneComesAndGoes(t *testing.T) {
 	eachStory(t, storyKeys, func(w *world) {
-		w.olderLevel = topology.SixthLevel
+		w.olderLevel = topology.LevelSketches
 		from, busy := w.someCommands(), 1+w.random.IntN(4)
 		if w.random.IntN(5) == 0 {
 			from = documentCommands

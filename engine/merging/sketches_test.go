@@ -135,7 +135,7 @@ func TestSitesAgreeOnSketchesAfterAnUpgrade(t *testing.T) {
 		w.tellOfSketches()
 		w.exchange(w.sites...)
 		older := w.addSite()
-		older.isOlder, w.olderLevel = true, topology.FifthLevel
+		older.isOlder, w.olderLevel = true, topology.LevelJSON
 		w.exchange(w.sites...)
 		w.tellOfSketches()
 		older.upgrade()

@@ -60,7 +60,7 @@ func TestSitesAgreeOnSuggestionsAfterAnUpgrade(t *testing.T) {
 		w.tellOfSuggestions()
 		w.exchange(w.sites...)
 		older := w.addSite()
-		older.isOlder, w.olderLevel = true, topology.FifthLevel
+		older.isOlder, w.olderLevel = true, topology.LevelJSON
 		w.exchange(w.sites...)
 		w.tellOfSuggestions()
 		older.upgrade()
@@ -73,7 +73,7 @@ func TestSitesAgreeOnSuggestionsAfterAnUpgrade(t *testing.T) {
 func TestSiteAtLevelFiveGetsDocumentsAndNoSuggestions(t *testing.T) {
 	const refusal = "ERR writes of this data type need feature level 6 at every site: upgrade site 2, or release the hold on its level"
 	w := newWorldOfLevels(t, 1, 3, 2)
-	w.olderLevel = topology.FifthLevel
+	w.olderLevel = topology.LevelJSON
 	a := w.sites[0]
 	a.convert("FT.SUGADD {k}text aaa 2 PAYLOAD p", "JSON.SET {k}l $ [1]")
 	w.tells("sync 1 2; sync 2 3; sync; 1 JSON.ARRAPPEND {k}l $ 2; 1 RENAME {k}text k; sync; 2 JSON.GET {k}l → [1,2]; 2 DBSIZE → 1; " +

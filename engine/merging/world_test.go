@@ -378,7 +378,7 @@ func (w *world) connect(from, to *site) []*link {
 	var links []*link
 	level := topology.Level
 	if from.isOlder || to.isOlder {
-		level = max(w.olderLevel, topology.FirstLevel)
+		level = max(w.olderLevel, topology.LevelFirst)
 	}
 	for _, a := range from.books {
 		for _, b := range to.books {

@@ -47,7 +47,7 @@ const (
 
 // BackupOptions say how a backup is taken, and where it goes.
 type BackupOptions struct {
-	// Native, Ledger and Fields are those of snapshot.Options. Leaders of 0.5.0 and older leave the ledger out.
+	// Native, Ledger and Fields are those of snapshot.Options.
 	Native bool
 	Ledger bool
 	Fields rdb.Type

@@ -31,7 +31,7 @@ type backupPart struct {
 	Fields rdb.Type `json:"fields"`
 	// Positions asks for those of the groups at the cut.
 	Positions bool `json:"positions,omitempty"`
-	// Parts allows stageBlockPart, which 0.5.0 and older do not know.
+	// Parts is always set, because a leader of 0.6.0 sends no stageBlockPart without it.
 	Parts bool `json:"parts,omitempty"`
 }
 
@@ -78,7 +78,7 @@ func (d *Dataset) answerBackup(ctx context.Context, wish backupPart) (none struc
 		cancel() // so Store only abandons the cut
 	}
 	var sink snapshot.Sink = p
-	if wish.Parts && p.moving == nil { // the keys of moving slots are picked out of whole blocks
+	if p.moving == nil { // the keys of moving slots are picked out of whole blocks
 		sink = &partSender{partTaker: p}
 	}
 	_, failed := cut.Store(ctx, sink)

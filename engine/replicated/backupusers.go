@@ -105,22 +105,19 @@ func usersOfBackup(dataDir string) (entries, error) {
 	return users, err
 }
 
-// inheritedUsers returns the users that a new cluster takes from its heir's data directory, and the feature level that they need.
+// inheritedUsers returns the users that a new cluster takes from its heir's data directory.
 // It tries them on a scratch engine. If the node's own configuration protects the default user, that configuration holds.
-func (d *Dataset) inheritedUsers(scratch *engine.Engine) (users entries, level int, err error) {
+func (d *Dataset) inheritedUsers(scratch *engine.Engine) (users entries, err error) {
 	if users, err = usersOfBackup(d.o.Config.DataDir); err != nil {
-		return nil, 0, fmt.Errorf("read the backup's users: %w", err)
+		return nil, fmt.Errorf("read the backup's users: %w", err)
 	}
 	if !d.engine.Accounts.Free() {
 		delete(users, keyDefaultUser)
 	}
 	for key, err := range users.write(scratch) {
-		return nil, 0, fmt.Errorf("the backup's %s: %w", key, err)
+		return nil, fmt.Errorf("the backup's %s: %w", key, err)
 	}
-	for name := range scratch.Accounts.Lines() {
-		level = max(level, engine.UserLevel(scratch.Accounts.Find(name).User()))
-	}
-	return users, level, nil
+	return users, nil
 }
 
 // RequireOwnLogin is for a single server on a data directory. It cannot install the users of a cluster's backup, so it must not start

@@ -101,7 +101,7 @@ func (d *Dataset) Connect(ctx context.Context, node string, caller engine.Caller
 func (d *Dataset) targetOf(node string) proxy.Target {
 	card, token := d.node.Card(node)
 	secure := card.Port == 0 || card.TLSPort != 0 && d.secure
-	return proxy.Target{Address: card.ClientAddress(secure), Token: token, TLS: secure, ResumesWaits: card.Level >= topology.ThirdLevel}
+	return proxy.Target{Address: card.ClientAddress(secure), Token: token, TLS: secure}
 }
 
 // reachClientPort is node.Options.ReachClientPort.

@@ -2,7 +2,6 @@ package replicated
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -25,11 +24,6 @@ type progressQuestion struct {
 	Goals map[int]uint64 `json:"goals,omitempty"`
 	// Synced has the node make durable what it reports.
 	Synced bool `json:"synced,omitempty"`
-}
-
-// answerProgress is for nodes of 0.5.0 and before, which have no goals.
-func (d *Dataset) answerProgress(ctx context.Context, synced bool) (topology.Report, error) {
-	return d.answerProgressTowards(ctx, progressQuestion{Synced: synced})
 }
 
 func (d *Dataset) answerProgressTowards(ctx context.Context, q progressQuestion) (topology.Report, error) {
@@ -104,10 +98,7 @@ func (d *Dataset) progress(ctx context.Context, s *topology.Status, nodes []stri
 			continue
 		}
 		asking.Go(func() {
-			var err error
-			if reports[i], err = node.Ask[topology.Report](ctx, d.node, id, "progress towards", q); errors.Is(err, errors.ErrUnsupported) {
-				reports[i], _ = node.Ask[topology.Report](ctx, d.node, id, "progress", q.Synced)
-			}
+			reports[i], _ = node.Ask[topology.Report](ctx, d.node, id, "progress towards", q) // a silent node counts as no copy
 		})
 	}
 	asking.Wait()

@@ -18,8 +18,7 @@ const (
 	// not take within courierPatience.
 	courierBytesMax = 64 << 20
 	courierPatience = 10 * time.Second
-	// The answer to a bag has countBytes for each message, up to countsBytesMax. Further messages count as unheard, as do all
-	// those to a node of an older version.
+	// The answer to a bag has countBytes for each message, up to countsBytesMax. Further messages count as unheard.
 	countBytes     = 4
 	countsBytesMax = 4 << 20
 )

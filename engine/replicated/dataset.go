@@ -161,7 +161,6 @@ func (d *Dataset) Start(e *engine.Engine) (err error) {
 	d.answerCollectors()
 	node.Answer(d.node, "holdings", d.answerHoldings)
 	node.Answer(d.node, "slot bytes", d.answerSlotBytes)
-	node.Answer(d.node, "progress", d.answerProgress)
 	node.Answer(d.node, "progress towards", d.answerProgressTowards)
 	node.Answer(d.node, "sentinel client", d.answerSentinelClient)
 	node.Answer(d.node, "subscribers", d.answerSubscribers)

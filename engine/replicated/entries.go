@@ -30,7 +30,7 @@ const (
 )
 
 // The two entries that CONFIG SET of the password changes, always in one topology. The user says who may log in. The setting is
-// for CONFIG GET, and for nodes of 0.3.0.
+// for CONFIG GET.
 const (
 	keyPassword    = kindSetting + "auth_password"
 	keyDefaultUser = kindUser + "default"

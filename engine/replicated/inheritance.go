@@ -29,7 +29,7 @@ import (
 
 // inheritsAsSite reports whether a site waits for its heir's data. Meanwhile it has no links and records nothing, since it would send
 // the Intake's FLUSHALL and old values to other sites. Then it goes on with the heir's ledger, or adopts the keys if there is none.
-// Nodes of 0.5.0 do record, so all nodes do unless they have the same version.
+// Nodes of 0.6.0 record while the versions differ, and all nodes have to do alike.
 func inheritsAsSite(t *topology.Topology) bool {
 	return t.Heir != "" && t.Site.ID != 0 && !slices.ContainsFunc(t.Nodes, func(n topology.Node) bool { return n.Version != t.Nodes[0].Version })
 }
@@ -105,7 +105,7 @@ func (d *Dataset) bringData() error {
 			return err
 		}
 	}
-	users, level, err := d.inheritedUsers(e)
+	users, err := d.inheritedUsers(e)
 	if err != nil {
 		return err
 	}
@@ -117,10 +117,7 @@ func (d *Dataset) bringData() error {
 		return nil
 	}
 	if err == nil {
-		in.level, in.takesLedger = level, site != 0
-		err = in.raiseLevel(d.ctx)
-	}
-	if err == nil {
+		in.takesLedger = site != 0
 		_, err = snapshot.Take(d.ctx, e, snapshot.Options{Native: true, Ledger: in.takesLedger, Reuse: true}, &blockLoader{to: in})
 	}
 	if err == nil {

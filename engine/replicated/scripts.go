@@ -110,11 +110,11 @@ func (s *scripts) Outcome(t engine.Ticket) (decided, kept bool) {
 	return kept, kept
 }
 
-// peers are the other nodes that are in reach and share their scripts. A node that has just started is heard before it counts
+// peers are the other nodes that are in reach. A node that has just started is heard before it counts
 // as reachable.
 func (s *scripts) peers() (ids []string) {
 	for id, r := range s.Status().Reports {
-		if id != s.node.ID() && r.Level >= topology.ThirdLevel && (r.Reachable || r.HeardMillis > r.SinceMillis) {
+		if id != s.node.ID() && (r.Reachable || r.HeardMillis > r.SinceMillis) {
 			ids = append(ids, id)
 		}
 	}
@@ -256,7 +256,7 @@ func (s *scripts) KillBusy(function bool, answer func(error)) {
 	s.askToKill("kill script", function, answer)
 }
 
-// An ownKill asks to end a script of one user. It is a message of its own kind, so that an older node ends nothing.
+// An ownKill asks to end a script of one user.
 type ownKill struct {
 	User     []byte `json:"user"`
 	Function bool   `json:"function"`

@@ -22,7 +22,7 @@ func (d *Dataset) answerSentinelClient(_ context.Context, host netip.Addr) (bool
 }
 
 // FindSentinelClient finds out whether a host uses the Sentinel port of any node in reach, and calls tell on another goroutine.
-// A node of an older version does not know the question, which counts as no. After Close, tell is not called.
+// After Close, tell is not called.
 func (d *Dataset) FindSentinelClient(host netip.Addr, tell func(found bool)) {
 	if d.ctx.Err() != nil {
 		return

@@ -51,9 +51,6 @@ type waitingChange struct {
 const (
 	// kindRequest, with the name of a node, is the entry that has the ID of the node's last request. No version adopts it.
 	kindRequest = "request/"
-	// deltaEntriesMin is from how many entries on a change raises the level for deltas, where it can. A cluster with fewer
-	// loses little by whole topologies, and keeps its way back from an upgrade.
-	deltaEntriesMin = 1000
 	// scratchKept is for how long an unused scratch engine is kept.
 	scratchKept = 10 * time.Second
 
@@ -162,9 +159,6 @@ func (s *sharing) commit(request []waitingChange) {
 		if len(changes) > 0 {
 			s.enter(changes, t)
 			t.Shared[idKey], proposed = id, true
-			if t.Level < topology.FourthLevel && len(t.Shared) > deltaEntriesMin && s.Status().CheckRaise(topology.FourthLevel) == nil {
-				_ = t.RaiseLevel(topology.FourthLevel) // or a later change does
-			}
 		}
 		for key := range changes {
 			setsSettings = setsSettings || strings.HasPrefix(key, kindSetting)
@@ -247,24 +241,21 @@ func concernedKeys(request []waitingChange, all ...entries) []string {
 	return keys
 }
 
-// enter puts changes into a topology. A setting that was unset leaves the topology, so that each node returns to its own files;
-// a node of 0.3.0 would take nil for the empty value. The default user leaves with the password, unless the user has other changes.
+// enter puts changes into a topology. A setting that was unset leaves the topology, so that each node returns to its own files.
+// The default user leaves with the password, unless the user has other changes.
 func (s *sharing) enter(changes entries, t *topology.Topology) {
 	if t.Shared == nil {
 		t.Shared = entries{}
 	}
-	mayUnset := t.Level >= topology.ThirdLevel // which CONFIG UNSET has waited for
 	for key, value := range changes {
 		// No node has an index or a library of its own, which nil would have to override.
-		if value == nil && (strings.HasPrefix(key, kindIndex) || strings.HasPrefix(key, kindLibrary) && mayUnset) {
+		if value == nil && (strings.HasPrefix(key, kindIndex) || strings.HasPrefix(key, kindLibrary) || strings.HasPrefix(key, kindSetting)) {
 			delete(t.Shared, key)
-		} else if value != nil || !strings.HasPrefix(key, kindSetting) {
+		} else {
 			t.Shared[key] = value
-		} else if mayUnset {
-			delete(t.Shared, key)
 		}
 	}
-	if password, named := changes[keyPassword]; named && password == nil && mayUnset && bytes.Equal(t.Shared[keyDefaultUser], s.configured[keyDefaultUser]) {
+	if password, named := changes[keyPassword]; named && password == nil && bytes.Equal(t.Shared[keyDefaultUser], s.configured[keyDefaultUser]) {
 		delete(t.Shared, keyDefaultUser)
 	}
 }

@@ -161,7 +161,7 @@ func (d *Dataset) siteLevel() int {
 	if t == nil { // the node leads nothing yet, so no link gets as far as the level
 		return level
 	}
-	for status := (topology.Status{Topology: t, LevelHeld: t.LevelHeld()}); status.CheckRaise(level) != nil; {
+	for status := (topology.Status{Topology: t, LevelHeld: t.LevelHeld()}); level > topology.LevelFloor && status.CheckRaise(level) != nil; {
 		level--
 	}
 	return level

@@ -79,23 +79,10 @@ func (d *Dataset) NewStreamer(sink StreamSink) *Streamer {
 	return x
 }
 
-// checkVersions needs no higher feature level, since a stream changes no format. So a followed cluster can go back to an older version.
-func (x *Streamer) checkVersions() error {
-	s := x.node.Status()
-	if s.Topology == nil {
-		return errors.New(s.Waiting)
-	}
-	var older *topology.LevelError
-	if errors.As(s.CheckLevel(topology.SixthLevel), &older) {
-		return fmt.Errorf("the nodes %v run a version that has no stream", older.Nodes)
-	}
-	return nil
-}
-
 // Admit returns why the server at an address may not follow the cluster. isTool is for one that is no Redis, Valkey or HyperKV.
 func (x *Streamer) Admit(ctx context.Context, address string, isTool bool) error {
-	if err := x.checkVersions(); err != nil {
-		return err
+	if s := x.node.Status(); s.Topology == nil {
+		return errors.New(s.Waiting)
 	}
 	for id, r := range x.newReports(ctx) {
 		if r.Primary == address {
@@ -135,10 +122,10 @@ func (d *Dataset) newReports(ctx context.Context) map[string]topology.Report {
 // Snapshot is Dataset.Backup, of the moment up to which the sink has the stream when Begin is called. If the stream has no
 // followers yet, it begins anew, behind a call of forget.
 func (x *Streamer) Snapshot(ctx context.Context, o BackupOptions, forget func()) error {
-	err := cmp.Or(x.checkVersions(), x.Change(ctx, func(t *topology.Topology) error {
+	err := x.Change(ctx, func(t *topology.Topology) error {
 		t.SetFollowedSince(cmp.Or(t.FollowedSince(), rand.Text()))
 		return nil
-	}))
+	})
 	if err != nil {
 		return err
 	}
@@ -304,7 +291,7 @@ func (x *Streamer) notePassed(t *topology.Topology, c *cursor, offset, millis in
 
 // reviewFollowers forgets the marks that all followers have. The error says that the stream has to end.
 func (x *Streamer) reviewFollowers() error {
-	followers, older := x.sink.Followers(), x.checkVersions()
+	followers := x.sink.Followers()
 	x.passedMu.Lock()
 	defer x.passedMu.Unlock()
 	if len(followers) == 0 && time.Since(x.followedAt) > node.StreamKept {
@@ -314,7 +301,7 @@ func (x *Streamer) reviewFollowers() error {
 		least := slices.MinFunc(followers, func(a, b StreamFollower) int { return cmp.Compare(a.Offset, b.Offset) })
 		x.passed = x.passed[max(x.marksUpTo(least.Offset)-1, 0):]
 	}
-	return older
+	return nil
 }
 
 // marksUpTo counts the passed marks that lie before an offset. It needs passedMu.

@@ -87,7 +87,7 @@ func (d *Dataset) answerSubscribers(_ context.Context, q engine.SubscriberQuery)
 	return answer, nil
 }
 
-// CountSubscribers implements engine.Cluster. A node of an older version does not know the question, and counts as silent.
+// CountSubscribers implements engine.Cluster.
 func (d *Dataset) CountSubscribers(q engine.SubscriberQuery, nodes []string, tell func(counts map[string]int)) {
 	go func() {
 		ctx, cancel := context.WithTimeout(d.ctx, d.node.Timeout())

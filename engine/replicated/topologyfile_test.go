@@ -15,7 +15,7 @@ func TestTopologyFilesAfterACrash(t *testing.T) {
 	f.disk = fileguard.New(fileguard.Options{Roots: []string{f.dir}, Owns: isNodeFile, Witness: func() error { return nil }})
 	succeed(t, f.disk.Adopt())
 	top := topology.Found("id", topology.Rules{Shards: 1, Replicas: 1, Databases: 1, ElectionMillis: 300}, []topology.Node{{ID: "a/1"}})
-	top.Level, top.Shared = topology.FourthLevel, entries{"library/large": make([]byte, 4000)}
+	top.Level, top.Shared = topology.LevelDeltas, entries{"library/large": make([]byte, 4000)}
 	reads := func(want *topology.Topology) {
 		t.Helper()
 		if got, err := f.readTopology(); err != nil || !bytes.Equal(got.Encode(), want.Encode()) {

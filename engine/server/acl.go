@@ -6,7 +6,6 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/engine/internal/users"
-	"hyperkv/internal/topology"
 	"hyperkv/resp"
 )
 
@@ -51,7 +50,7 @@ var acl = engine.Command{
 		Summary: "Lists the users in the form of a configuration file.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users",
 	}, {
-		Name: "LOAD", Arity: 2, Session: aclLoad, Shares: engine.Always, Level: aclLoadLevel, Flags: ofOperator,
+		Name: "LOAD", Arity: 2, Session: aclLoad, Shares: engine.Always, Flags: ofOperator,
 		Summary: "Reads the file of users again.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users and of clients",
 	}, {
@@ -65,7 +64,7 @@ var acl = engine.Command{
 		Summary: "Writes the users into their file.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of users",
 	}, {
-		Name: "SETUSER", Arity: -3, Session: aclSetUser, Shares: engine.Always, Level: aclSetUserLevel, Flags: ofOperator, Redact: engine.RedactFrom(2),
+		Name: "SETUSER", Arity: -3, Session: aclSetUser, Shares: engine.Always, Flags: ofOperator, Redact: engine.RedactFrom(2),
 		Summary: "Creates a user, or changes the user's rules.",
 		Since:   "6.0.0", Complexity: "O(N) with the number of rules given",
 		Syntax: "username [rule [rule ...]]",
@@ -123,15 +122,6 @@ func aclSetUser(c *engine.Context) error {
 		return err
 	}
 	return c.Reply.OK()
-}
-
-func aclSetUserLevel(e *engine.Engine, args [][]byte) int {
-	name := string(args[2])
-	rules, _, ok := users.Join(texts(args[3:]))
-	if !ok || users.ValidName(name) != nil {
-		return topology.FirstLevel
-	}
-	return e.Accounts.LevelToSet(name, rules)
 }
 
 func texts(args [][]byte) []string {
@@ -229,8 +219,6 @@ func aclLoad(c *engine.Context) error {
 	}
 	return c.Reply.OK()
 }
-
-func aclLoadLevel(e *engine.Engine, _ [][]byte) int { return e.Accounts.LevelToLoad() }
 
 // ACL SAVE
 func aclSave(c *engine.Context) error {

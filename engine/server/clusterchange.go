@@ -84,7 +84,7 @@ func vetSkew(cluster engine.Cluster, force bool, change func(*topology.Topology)
 		}
 		bytes, err := measureMoves(cluster, s, moves)
 		switch {
-		case len(moves) == 0, errors.Is(err, errors.ErrUnsupported):
+		case len(moves) == 0:
 			return s, nil
 		case err == nil && t.Resharding != 0:
 			return s, s.VetReshardSkew(t, moves, bytes)

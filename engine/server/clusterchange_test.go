@@ -62,7 +62,6 @@ func TestMoveIsMeasuredThroughAFailure(t *testing.T) {
 		"a lost answer":            {shakyCluster{failedLooks: 3, err: errors.New("reset")}, overfills},
 		"no leader":                {shakyCluster{failedLooks: forever, leaders: []string{""}}, unknown},
 		"no answer":                {shakyCluster{failedLooks: forever, err: errors.New("reset")}, unknown},
-		"an older version":         {shakyCluster{failedLooks: forever, err: errors.ErrUnsupported}, "<nil>"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			move := func(t *topology.Topology) error { return t.BeginMove(slot.Range{First: 7, Last: 7}, 1) }

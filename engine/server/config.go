@@ -5,7 +5,6 @@ import (
 
 	"hyperkv/engine"
 	"hyperkv/internal/config"
-	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -36,14 +35,14 @@ var configure = engine.Command{
 		Summary: "Writes changed settings into the configuration file.",
 		Since:   "2.8.0", Complexity: "O(1)",
 	}, {
-		Name: "SET", Arity: -4, Session: configSet, Shares: setsShared, SharedPart: withoutNodeSettings(2), Level: configSetLevel, Flags: ofOperator, Redact: redactConfigSet,
+		Name: "SET", Arity: -4, Session: configSet, Shares: setsShared, SharedPart: withoutNodeSettings(2), Flags: ofOperator, Redact: redactConfigSet,
 		Tips:    everyNode,
 		Summary: "Changes settings, all of the given ones or none.",
 		Since:   "2.0.0", Complexity: "O(N) with the number of settings given",
 		Syntax:  "data(parameter value) [(parameter value) ...]",
 		History: []string{"7.0.0: Several settings may be given."},
 	}, {
-		Name: "UNSET", Arity: -3, Session: configUnset, Shares: unsetsShared, SharedPart: withoutNodeSettings(1), Level: configUnsetLevel, Flags: ofOperator,
+		Name: "UNSET", Arity: -3, Session: configUnset, Shares: unsetsShared, SharedPart: withoutNodeSettings(1), Flags: ofOperator,
 		Tips:    everyNode,
 		Summary: "Undoes CONFIG SET: the given settings return to the values of the server's configuration.",
 		Since:   "HyperKV 0.1.0", Complexity: "O(N) with the number of settings given",
@@ -109,24 +108,6 @@ func withoutNodeSettings(argsPerSetting int) func([][]byte) [][]byte {
 	}
 }
 
-// configSetLevel is the feature level from which on all nodes read the settings of a CONFIG SET.
-func configSetLevel(e *engine.Engine, args [][]byte) int {
-	level := topology.FirstLevel
-	for i := 2; i+1 < len(args); i += 2 {
-		name := string(args[i])
-		if e.Params.SharesNewer(config.Pair{Name: name, Value: string(args[i+1])}) {
-			level = max(level, topology.SecondLevel)
-			if config.IsOfFilters(name) {
-				level = topology.SixthLevel
-			}
-		}
-		if config.Lookup(name) == config.Lookup("auth_password") { // which shares the default user, with the rules of this node's files
-			level = max(level, engine.UserLevel(e.Accounts.Default().User()))
-		}
-	}
-	return level
-}
-
 // CONFIG UNSET parameter [parameter ...]
 func configUnset(c *engine.Context) error {
 	names := make([]string, 0, len(c.Args)-2)
@@ -149,14 +130,6 @@ func unsetsShared(args [][]byte) bool {
 		k := config.Lookup(string(name))
 		return k != nil && !k.OfNode()
 	})
-}
-
-// configUnsetLevel is the feature level of a CONFIG UNSET. An older node would keep the value of a setting that is no longer shared.
-func configUnsetLevel(_ *engine.Engine, args [][]byte) int {
-	if unsetsShared(args) {
-		return topology.ThirdLevel
-	}
-	return topology.FirstLevel
 }
 
 // redactConfigSet hides the values of settings that are secrets.

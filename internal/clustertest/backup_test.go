@@ -36,9 +36,6 @@ func TestBackupHoldsTheUsers(t *testing.T) {
 				t.Errorf("with the password %q, %s: %s", password, commands, got)
 			}
 		}
-		if password == "" && restored.Status(a).Topology.Level != topology.SecondLevel {
-			t.Error("the cluster has a user above its level")
-		}
 	}
 }
 

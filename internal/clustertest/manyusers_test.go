@@ -32,8 +32,8 @@ func TestChangeOfOneUserAmongMany(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		fewest = min(fewest, after.Mallocs-before.Mallocs)
 	}
-	if t.Logf("%d allocations", fewest); fewest > many || cluster.Status(a).Topology.Level != topology.FourthLevel {
-		t.Errorf("a change allocates for each user, at level %d", cluster.Status(a).Topology.Level)
+	if t.Logf("%d allocations", fewest); fewest > many {
+		t.Error("a change allocates for each user")
 	}
 
 	knows := func(node, user int) {

@@ -229,13 +229,8 @@ func TestIndexesBelongToTheCluster(t *testing.T) {
 		t.Run(flags, func(t *testing.T) {
 			tell(t, flags, func(s story) {
 				x, y := s.client(a), s.client(b)
-				level := func() int { return s.Status(a).Topology.Level }
-				if x.Expect("FT.CREATE i SCHEMA;FT.DROPINDEX i;FLUSHALL", "Fields…; Unknown Index name; OK"); level() >= topology.FifthLevel {
-					s.Error("commands that made no index have raised the level")
-				}
-				if x.Expect("FT.CREATE i SCHEMA t TEXT;SELECT 2;FT.CREATE j PREFIX 1 j: SCHEMA t TEXT;HSET j:1 t word n 1", "OK; OK; OK; 2"); level() != topology.FifthLevel {
-					s.Errorf("an index leaves the level at %d", level())
-				}
+				x.Expect("FT.CREATE i SCHEMA;FT.DROPINDEX i;FLUSHALL", "Fields…; Unknown Index name; OK")
+				x.Expect("FT.CREATE i SCHEMA t TEXT;SELECT 2;FT.CREATE j PREFIX 1 j: SCHEMA t TEXT;HSET j:1 t word n 1", "OK; OK; OK; 2")
 				y.Expect("FT._LIST;FT.CREATE i SCHEMA t TAG;SELECT 2;FT.ALTER j SCHEMA ADD n NUMERIC;FT.ALIASADD k j", "[i]; Index already exists; OK; OK; OK")
 				x.Expect(`FT.SEARCH k "@n:[1 1]" NOCONTENT;MULTI;SELECT 3;FT.CREATE m SCHEMA t TEXT;EXEC;HSET m t word;FT.SEARCH m word NOCONTENT`,
 					"[1 j:1]; OK; QUEUED; QUEUED; [OK OK]; 1; [1 m]")

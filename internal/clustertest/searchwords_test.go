@@ -6,22 +6,15 @@ import (
 	"testing"
 
 	"hyperkv/internal/testkit"
-	"hyperkv/internal/topology"
 )
 
 func TestSynonymsAndDictionariesBelongToTheCluster(t *testing.T) {
 	tell(t, "", func(s story) {
 		x, y := s.client(a), s.client(b)
-		level := func() int { return s.Status(a).Topology.Level }
 		x.Expect("FT.CREATE i SCHEMA t TEXT;HSET 1 t boy;HSET 2 t child;HSET 3 t boy;HSET 4 t toy", "OK; 1; 1; 1; 1")
 		y.Expect("FT.SYNUPDATE none g boy;FT.DICTDEL d word;FT.SPELLCHECK i joy;FT.SPELLCHECK i toy",
 			"Unknown index name; 0; [[TERM joy [[0.5 boy] [0.25 toy]]]]; (empty array)")
-		if level() != topology.FifthLevel {
-			s.Errorf("commands that stored no word have raised the level to %d", level())
-		}
-		if x.Expect("FT.SYNUPDATE i g kid child boy", "OK"); level() != topology.SixthLevel {
-			s.Errorf("synonyms leave the level at %d", level())
-		}
+		x.Expect("FT.SYNUPDATE i g kid child boy", "OK")
 		y.Expect("FT.DICTADD i joys slang gone;FT.DICTDEL i gone;MULTI;FT.DICTADD d one;FT.SYNUPDATE i h toy game;EXEC", "3; 1; OK; QUEUED; QUEUED; [1 OK]")
 		hasAll := func(node int) {
 			s.client(node).Expect("FT.SEARCH i child NOCONTENT;FT.AGGREGATE i kid|game GROUPBY 0 REDUCE COUNT 0 AS n;FT.DICTDUMP i;FT.SYNDUMP i;"+
@@ -49,13 +42,5 @@ func TestSynonymsAndDictionariesBelongToTheCluster(t *testing.T) {
 		}
 
 		x.Expect("FT.DROPINDEX i;FT.CREATE i SCHEMA t TEXT;FT.SYNDUMP i;FT.DICTDUMP d;FLUSHALL;FT.DICTDUMP d", "OK; OK; (empty array); [one]; OK; (empty array)")
-	})
-}
-
-func TestIndexInChineseRaisesTheLevel(t *testing.T) {
-	tell(t, "", func(s story) {
-		if s.client(a).Expect("FT.CREATE i LANGUAGE chinese SCHEMA t TEXT", "OK"); s.Status(a).Topology.Level != topology.SixthLevel {
-			s.Errorf("the level is %d", s.Status(a).Topology.Level)
-		}
 	})
 }

@@ -20,5 +20,5 @@
 //	└───┴───────┴───────┴───────┴───────────────┴───────┴───────┴─────────┘
 //
 // The three ones would be a depth of 28 or more, which no long cursor has. So the server accepts both forms: the nodes of
-// a cluster send each other the long form, which is the only one that older nodes know.
+// a cluster send each other the long form.
 package scancursor

@@ -1,10 +1,6 @@
 package topology
 
-import (
-	"slices"
-
-	"hyperkv/internal/slot"
-)
+import ()
 
 // SlotCount is how many slots a group with keys has.
 func (t *Topology) SlotCount(group int) (count int) {
@@ -32,20 +28,6 @@ func (t *Topology) ShardsInUse() (count int) {
 	return count
 }
 
-// weighsSlots reports whether groups count by their slots. While a member runs a version that counts all groups alike, all
-// members do: otherwise they would disagree on whether the cluster has settled, and on each leader's share of memory.
-func (t *Topology) weighsSlots() bool {
-	return !slices.ContainsFunc(t.Nodes, func(n Node) bool { return n.Level < ThirdLevel })
-}
-
-// weight is the part of all keys that a group is taken to have, in slots.
-func (t *Topology) weight(group int) int {
-	if !t.weighsSlots() {
-		return slot.Count / t.Meta()
-	}
-	return t.SlotCount(group)
-}
-
 // A balance has the weight of each group for the placement of replicas and leaders. The meta group's is 0. During a reshard
 // the weights are those at its end, so that replicas and leaders move once.
 type balance []int
@@ -53,7 +35,7 @@ type balance []int
 func (t *Topology) balance() balance {
 	b := make(balance, len(t.Groups))
 	for group := range t.Meta() {
-		if b[group] = t.weight(group); t.Resharding != 0 {
+		if b[group] = t.SlotCount(group); t.Resharding != 0 {
 			b[group] = t.quota(group, t.Resharding)
 		}
 	}
@@ -77,8 +59,8 @@ func (b balance) relief(group int) int { return max(b[group], 1) * 3 / 2 }
 
 // MemoryWeight is the part of all keys that a group holds, in slots. Slots that move count for both of their groups.
 func (t *Topology) MemoryWeight(group int) int {
-	weight := t.weight(group)
-	if m := t.Move; m != nil && t.weighsSlots() && (m.Handed && group == m.From || !m.Handed && group == m.To) {
+	weight := t.SlotCount(group)
+	if m := t.Move; m != nil && (m.Handed && group == m.From || !m.Handed && group == m.To) {
 		weight += m.Slots.Len()
 	}
 	return weight
@@ -89,7 +71,7 @@ func (t *Topology) HostedMax() (most int) {
 	hosted := map[string]int{}
 	for group, g := range t.Groups[:t.Meta()] {
 		for _, id := range g.Replicas {
-			hosted[id] += t.weight(group)
+			hosted[id] += t.SlotCount(group)
 			most = max(most, hosted[id])
 		}
 	}

@@ -9,8 +9,8 @@ import (
 	"hyperkv/internal/slot"
 )
 
-// Once a node is nearly full, every leader keeps its shards to their share of max_memory on the fullest node; older versions always
-// do. So one node that is given too much makes the whole cluster evict keys or refuse writes. A node therefore receives a replica or
+// Once a node is nearly full, every leader keeps its shards to their share of max_memory on the fullest node.
+// So one node that is given too much makes the whole cluster evict keys or refuse writes. A node therefore receives a replica or
 // slots only if
 //
 //   - the fullest node then stays within a percentage of the smallest limit among the receiver and all nodes with data, or
@@ -37,11 +37,11 @@ type Usage struct {
 	// beside the data.
 	LimitBytes    int64 `json:"limit_bytes,omitempty"`
 	OverheadBytes int64 `json:"overhead_bytes,omitempty"`
-	// EvictablePercent is how much of the node's data its eviction policy may delete. Older versions report none.
+	// EvictablePercent is how much of the node's data its eviction policy may delete.
 	EvictablePercent int64 `json:"evictable_percent,omitempty"`
-	// ByBytes says that the node lets its shards exceed their share while all nodes have room. Older versions do not.
+	// ByBytes says that the node lets its shards exceed their share while all nodes have room.
 	ByBytes bool `json:"by_bytes,omitempty"`
-	// Backend is that of a node with a storage backend, which reports neither LimitBytes nor MaxBytes. Older versions report none.
+	// Backend is that of a node with a storage backend, which reports neither LimitBytes nor MaxBytes. A node of 0.6.0 reports none.
 	Backend BackendUsage `json:"backend,omitzero"`
 }
 
@@ -155,7 +155,7 @@ func (c capacity) afterEviction() (_ capacity, evicts bool) {
 	return c, keptPercent < 100
 }
 
-// usageIn also reads the report of a version without Usage, whose figure has a meaning only in the report's own epoch.
+// usageIn also reads a report without Usage, whose figure has a meaning only in the report's own epoch.
 func (t *Topology) usageIn(r *Report) (usage Usage, current bool) {
 	switch {
 	case r.Usage != Usage{} || r.MaxBytes == 0:

@@ -152,7 +152,7 @@ func TestWhoGetsNoReplica(t *testing.T) {
 		},
 		"a node whose overhead leaves no room": func(_ string, r *topology.Report) { r.Usage.OverheadBytes = maxMemory / 3 },
 		"any node while shards load":           func(_ string, r *topology.Report) { r.Usage.KeyspaceBytes, r.Replicas = 0, nil },
-		"any node by the figures of an older version": func(_ string, r *topology.Report) {
+		"any node by a report without Usage": func(_ string, r *topology.Report) {
 			r.Usage, r.DataBytes = topology.Usage{}, maxMemory
 		},
 	} {

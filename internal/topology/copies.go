@@ -30,11 +30,8 @@ func (t *Topology) SetReplicationFactor(copies int) error {
 	case t.Recovering(): // no replica is placed meanwhile, so Vet could not tell what the change needs
 		return ErrRecovering
 	}
-	err := t.RaiseLevel(ThirdLevel)
-	if err == nil {
-		t.Rules.Replicas = copies
-	}
-	return err
+	t.Rules.Replicas = copies
+	return nil
 }
 
 // Shortage says in words that Copies is below replication_factor. It is empty otherwise.

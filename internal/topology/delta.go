@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// Shared grows with the users, and a change touches few of its entries. So from FourthLevel on, a topology is logged, sent and
+// Shared grows with the users, and a change touches few of its entries. So from LevelDeltas on, a topology is logged, sent and
 // stored as a delta on an earlier one, its base. A delta has all other fields in full.
 type delta struct {
 	Topology          // whose Shared has the entries that are new or changed
@@ -53,7 +53,7 @@ func (t *Topology) SameBesideShared(other *Topology) bool {
 // BuildsOn reports whether the topology can be a delta on a base, which may be nil. An epoch names one topology only within
 // a Lineage.
 func (t *Topology) BuildsOn(base *Topology) bool {
-	return base != nil && base.Level >= FourthLevel && base.ID == t.ID && base.Epoch < t.Epoch && slices.Equal(base.Lineage(), t.Lineage())
+	return base != nil && base.Level >= LevelDeltas && base.ID == t.ID && base.Epoch < t.Epoch && slices.Equal(base.Lineage(), t.Lineage())
 }
 
 // EncodeOn is Encode as a delta, if the topology BuildsOn the base.

@@ -12,7 +12,7 @@ import (
 
 func TestDeltaGivesTheSameTopology(t *testing.T) {
 	random, base := rand.New(rand.NewPCG(1, 2)), found(2, 3, "---")
-	base.Level = topology.FourthLevel
+	base.Level = topology.LevelDeltas
 	for range 300 {
 		next := base.Next()
 		next.Shared = map[string][]byte{}
@@ -30,10 +30,11 @@ func TestDeltaGivesTheSameTopology(t *testing.T) {
 
 func TestDeltaNeedsItsBase(t *testing.T) {
 	base := found(2, 3, "---")
+	base.Level = topology.LevelFirst
 	if next := base.Next(); !bytes.Equal(next.EncodeOn(base), next.Encode()) {
-		t.Error("an older node would be sent a delta")
+		t.Error("the last release would be sent a delta that it does not read")
 	}
-	base.Level, base.Epoch = topology.FourthLevel, 7
+	base.Level, base.Epoch = topology.LevelDeltas, 7
 	older, foreign, recovered := *base, *base, *base
 	older.Epoch, foreign.ID, recovered.Recoveries = 6, "other", []topology.Recovery{{ID: "r"}}
 	if _, err := topology.DecodeOn(base.Next().EncodeOn(base), &older, &foreign, &recovered); !errors.Is(err, topology.ErrNoBase) {

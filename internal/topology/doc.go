@@ -8,7 +8,8 @@
 //
 // Formats grow by feature levels (level.go), which makes rolling upgrades safe. Each node announces its Level. A new kind
 // of batch, a new effect, a new field of the topology or a change of its Rules may only be written after RaiseLevel. The
-// level does not rise before that, so an upgrade can be rolled back until a new feature is used.
+// level does not rise before that, so an upgrade can be rolled back until a new feature is used. LevelFloor bounds how old
+// a peer may be.
 //
 // An older node drops the fields that it does not know whenever it changes the topology. So a new fact about a node
 // travels in its Report, never in its Card.

@@ -7,26 +7,43 @@ import (
 	"strings"
 )
 
-// A feature level counts what nodes understand of each other's messages, log records and topologies. Nothing of a higher
-// level is written while the Topology's level is lower. A node cannot run in a cluster whose level is above its own.
+// A feature level counts what nodes understand of each other's messages, log records and topologies. Nothing of a level above
+// LevelFloor is written while the Topology's level is lower. A node cannot run in a cluster whose level is above its own.
 const (
-	// FirstLevel is the level of the first release, and of every new cluster.
-	FirstLevel = 1
-	// SecondLevel has idempotent IDs and released entries in streams, and the ACL rules and settings that came with them.
-	SecondLevel = 2
-	// ThirdLevel has changes to the rules of a running cluster, and recoveries.
-	ThirdLevel = 3
-	// FourthLevel has topologies that are deltas: see delta.go.
-	FourthLevel = 4
-	// FifthLevel has JSON documents and search indexes.
-	FifthLevel = 5
-	// SixthLevel has the suggestions, synonyms and dictionaries of search, and the filters and sketches with their settings.
-	SixthLevel = 6
-	// SeventhLevel has sites whose live values keep their dots, and whose fields have deadlines with dots of their own.
-	SeventhLevel = 7
+	// LevelFloor is the highest level that floorRelease, the last release, knows. Nodes and sites refuse a peer that knows less,
+	// so no feature up to the floor has a gate. A new cluster begins at the floor, and a stored one rises to the floor as soon as
+	// all its cards allow that.
+	LevelFloor   = LevelSketches
+	floorRelease = "0.6.0"
+
+	// LevelDots has sites whose live values keep their dots, and whose fields have deadlines with dots of their own.
+	LevelDots = 7
 	// Level is the highest level that this version knows.
-	Level = SeventhLevel
+	Level = LevelDots
 )
+
+// The levels up to the floor on which stored data, or a message of the last release, depends.
+const (
+	// LevelFirst has the data types of Redis itself.
+	LevelFirst = 1
+	// LevelDeltas has topologies that are deltas: see delta.go.
+	LevelDeltas = 4
+	// LevelJSON has JSON documents.
+	LevelJSON = 5
+	// LevelSketches has suggestions, filters and sketches.
+	LevelSketches = 6
+)
+
+// ErrBelowFloor says that a node or site runs a version beside which this version cannot run.
+var ErrBelowFloor = fmt.Errorf("the newer version needs level %d: upgrade to %s first", LevelFloor, floorRelease)
+
+// CheckFloor returns ErrBelowFloor if the node knows less than LevelFloor.
+func (n *Node) CheckFloor() error {
+	if n.Level >= LevelFloor {
+		return nil
+	}
+	return fmt.Errorf("node %q knows feature level %d, and %w, or stop all nodes for the upgrade", Name(n.ID), n.Level, ErrBelowFloor)
+}
 
 // A LevelError says that a cluster cannot go to a level, because some nodes run an older version.
 type LevelError struct {
@@ -52,7 +69,8 @@ const keyLevelHeld = "hold/level"
 // LevelHeld reports whether an operator holds the level. Status.LevelHeld says it for the Topology of a Status.
 func (t *Topology) LevelHeld() bool { return t.Shared[keyLevelHeld] != nil }
 
-// HoldLevel keeps the level from rising, or lets it rise again.
+// HoldLevel keeps the level from rising above LevelFloor, or lets it rise again. A hold keeps the way back to the last release
+// open, which the rise to the floor does not close.
 func (t *Topology) HoldLevel(held bool) {
 	switch {
 	case !held:
@@ -65,7 +83,7 @@ func (t *Topology) HoldLevel(held bool) {
 }
 
 func (t *Topology) checkHold(level int, held bool) error {
-	if held && level > t.Level {
+	if held && level > max(t.Level, LevelFloor) {
 		return fmt.Errorf("feature level %d is required, and the cluster is at level %d: %w", level, t.Level, ErrLevelHeld)
 	}
 	return nil

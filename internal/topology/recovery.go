@@ -129,8 +129,7 @@ func (t *Topology) Recover(p *RecoveryPlan, id string, atMillis int64) error {
 			g.Pinned = ""
 		}
 	}
-	t.HoldLevel(false) // which the operator could not do without a majority
-	return t.RaiseLevel(ThirdLevel)
+	return t.RaiseLevel(LevelFloor)
 }
 
 // NeedsKeyCounts reports whether FinishRecovery needs Holdings.Keys, for which each group has to walk all its keys. It does
@@ -186,9 +185,9 @@ func (t *Topology) FinishRecovery(holdings []Holdings) {
 }
 
 // Farewell is a topology that makes a node stop which the recoveries have left behind. The node is no member of it, and the
-// epoch is above the node's own. A node of an older version gets a topology of the first level. Farewell returns nil if
-// the node's rules make no sense, or if there has been no recovery.
-func (t *Topology) Farewell(sender Node, rules Rules, epoch uint64, level int) *Topology {
+// epoch is above the node's own. The level is the first, because a lost node may have missed any number of upgrades.
+// Farewell returns nil if the node's rules make no sense, or if there has been no recovery.
+func (t *Topology) Farewell(sender Node, rules Rules, epoch uint64) *Topology {
 	if !rules.valid() || len(t.Recoveries) == 0 {
 		return nil
 	}
@@ -198,11 +197,9 @@ func (t *Topology) Farewell(sender Node, rules Rules, epoch uint64, level int) *
 	if rules.Shards == t.Rules.Shards {
 		farewell.Slots = t.Slots
 	}
-	if level >= ThirdLevel {
-		farewell.Level, farewell.Shared, farewell.Recoveries = ThirdLevel, t.Shared, slices.Clone(t.Recoveries)
-		last := farewell.LastRecovery()
-		last.Pending, last.MetaLost = true, true // which Holds all groups while the node shuts down
-	}
+	farewell.Level, farewell.Shared, farewell.Recoveries = LevelFirst, t.Shared, slices.Clone(t.Recoveries)
+	last := farewell.LastRecovery()
+	last.Pending, last.MetaLost = true, true // which Holds all groups while the node shuts down
 	return farewell
 }
 

@@ -68,7 +68,7 @@ func TestPlanRecovery(t *testing.T) {
 	f(three, 1, "b", nil, `node "c" does not answer`)
 	f(three, 2, "b,c", nil, `node "b" answers`)
 	f(three, 1, "b,x", nil, `there is no node "x"`)
-	f(three, 1, "b,c", func(s []topology.Survey) { s[0].Node.Level = topology.SecondLevel }, "upgrade it first")
+	f(three, 1, "b,c", func(s []topology.Survey) { s[0].Node.Level = topology.LevelFloor - 1 }, "upgrade it first")
 	f(three, 2, "c", nil, "is electing a leader")
 	f(three, 2, "c", each(func(l *topology.LogState) { l.Leads = true }, 0), "nothing needs to be recovered")
 	f(three, 1, "b,c", each(func(l *topology.LogState) { l.Leads = true }, 0), "0:a 1:a meta:a") // it has not stepped down yet
@@ -88,7 +88,8 @@ func TestPlanRecovery(t *testing.T) {
 
 func TestStepsOfARecovery(t *testing.T) {
 	base := lettered(3, 3)
-	base.Nodes[0].Leaving, base.Nodes[0].Draining, base.Nodes[0].Level, base.Nodes[1].Level = true, true, topology.FirstLevel, topology.FirstLevel
+	base.Level = topology.LevelFirst
+	base.Nodes[0].Leaving, base.Nodes[0].Draining, base.Nodes[0].Level, base.Nodes[1].Level = true, true, topology.LevelFirst, topology.LevelFirst
 	base.Groups[0].Pinned, base.Move = "b/1", &topology.Move{Slots: slot.Range{Last: 99}, To: 1, Attempt: 1}
 	surveys, before := surveyed(base, 1), string(base.Encode())
 	surveys[0].Node.Level = topology.Level // upgraded after the loss
@@ -100,7 +101,7 @@ func TestStepsOfARecovery(t *testing.T) {
 	if err := pending.Recover(plan, "first", 1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := topology.Decode(pending.Encode()); err != nil || string(base.Encode()) != before || pending.Level != topology.ThirdLevel ||
+	if _, err := topology.Decode(pending.Encode()); err != nil || string(base.Encode()) != before || pending.Level != topology.LevelFloor ||
 		pending.Epoch < 1<<24 || pending.MetaEpoch() != pending.Epoch || len(pending.Nodes) != 1 || pending.Nodes[0].Leaving || pending.Groups[0].Pinned != "" {
 		t.Fatalf("%v: %s", err, pending.Encode())
 	}
@@ -128,11 +129,11 @@ func TestStepsOfARecovery(t *testing.T) {
 		t.Errorf("the same request again: %+v, %v", plan, err)
 	}
 
-	farewell := finished.Farewell(finished.Nodes[0], base.Rules, 1<<30, topology.FirstLevel)
-	if _, err := topology.Decode(farewell.Encode()); err != nil || farewell.Level != topology.FirstLevel || farewell.Epoch <= 1<<30 || farewell.Recoveries != nil {
+	farewell := finished.Farewell(finished.Nodes[0], base.Rules, 1<<30)
+	if _, err := topology.Decode(farewell.Encode()); err != nil || farewell.Level != topology.LevelFirst || farewell.Epoch <= 1<<30 || !farewell.RecoveryPending() {
 		t.Errorf("%v: %s", err, farewell.Encode())
 	}
-	if finished.Farewell(finished.Nodes[0], topology.Rules{}, 1, topology.FirstLevel) != nil {
+	if finished.Farewell(finished.Nodes[0], topology.Rules{}, 1) != nil {
 		t.Error("a farewell is made of rules without shards")
 	}
 }

@@ -151,8 +151,8 @@ func (t *Topology) sortOutNodes(p *RecoveryPlan, names []string, surveys []Surve
 			p.Lost = append(p.Lost, LostNode{ID: n.ID, Address: n.ClusterAddress()})
 		case at < 0:
 			return fmt.Errorf("node %q does not answer at %s: start it, or name it as lost too", Name(n.ID), n.ClusterAddress())
-		case surveys[at].Node.Level < ThirdLevel:
-			return fmt.Errorf("node %q runs a version that cannot recover: upgrade it first", Name(n.ID))
+		case surveys[at].Node.Level < LevelFloor:
+			return fmt.Errorf("node %q runs a version that is too old to recover with this one: upgrade it first", Name(n.ID))
 		default:
 			p.Survivors = append(p.Survivors, Node{ID: n.ID, Card: surveys[at].Node.Card, Brings: n.Brings})
 		}
@@ -242,9 +242,6 @@ func (t *Topology) warn(p *RecoveryPlan) {
 	add := func(format string, args ...any) { p.Warnings = append(p.Warnings, fmt.Sprintf(format, args...)) }
 	if p.MetaLost {
 		add("Users, passwords, settings and functions are those of epoch %d, the newest that the survivors know. Later changes are undone.", t.Epoch)
-	}
-	if t.LevelHeld() {
-		add("The hold on the feature level ends: a recovery needs level %d.", ThirdLevel)
 	}
 	if t.Move != nil {
 		add("The move of slots %v is cancelled. The slots go to the group that has their keys.", t.Move.Slots)

@@ -35,9 +35,6 @@ func (t *Topology) Reshard(shards int, reports map[string]Report) error {
 	case t.TakesIn() || t.Heir != "":
 		return errTakesIn
 	}
-	if err := t.RaiseLevel(ThirdLevel); err != nil {
-		return err
-	}
 	if t.Resharding = shards; shards <= t.Meta() {
 		return nil
 	}

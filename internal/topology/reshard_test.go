@@ -1,7 +1,6 @@
 package topology_test
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -85,9 +84,6 @@ func TestReshardMovesNoMoreThanItMust(t *testing.T) {
 				t.Errorf("shard %d has %d slots", shard, c.SlotCount(shard))
 			}
 		}
-		if rose := c.Level == topology.ThirdLevel; rose != (from != to) {
-			t.Errorf("level %d", c.Level)
-		}
 	}
 	f(0, 3, 3, 0)
 	f(0, 64, 8, slot.Count*7/8)
@@ -109,7 +105,6 @@ func TestReshardRefusals(t *testing.T) {
 	f(0, "1 to 64 shards", func(*topology.Status) {})
 	f(65, "1 to 64 shards", func(*topology.Status) {})
 	f(2, "cluster_allow_cross_slot", func(s *topology.Status) { s.Topology.Rules.CrossSlot = true })
-	f(2, "upgrade node n1 first", func(s *topology.Status) { s.Topology.Nodes[1].Level = topology.SecondLevel })
 	f(2, "follows a primary", func(s *topology.Status) { must(t, s.Topology.BeginIntake("n0/1", nil, up)) })
 	f(5, "node n2 is down", func(s *topology.Status) { delete(s.Reports, "n2/1") })
 	f(5, "node n2 has room for 4 shards", func(s *topology.Status) { s.Reports["n2/1"] = topology.Report{Reachable: true, Room: 4} })
@@ -177,15 +172,6 @@ func TestLeadsAreBalancedBySlots(t *testing.T) {
 		if led := len(s.Led(n.ID)); led < 20 || led > 22 {
 			t.Errorf("%s leads %d groups, empty ones included", n.ID, led)
 		}
-	}
-
-	// Older versions count groups, and would never call the cluster settled.
-	c.Nodes[0].Level = topology.SecondLevel
-	for group := range c.Meta() {
-		s.Leaders[group] = c.Nodes[group*3/c.Meta()].ID
-	}
-	if transfers := s.Transfers(); len(transfers) > 0 || c.MemoryWeight(63) != c.MemoryWeight(0) {
-		t.Errorf("beside an older node: %v, weights %d and %d", transfers, c.MemoryWeight(0), c.MemoryWeight(63))
 	}
 }
 
@@ -275,9 +261,5 @@ func TestNewReplicasAreFilledTwoAtATime(t *testing.T) {
 	must(t, c.SetReplicationFactor(1))
 	if settle(t, c, up); slices.Max(loads(c)) != 3 || slices.Min(loads(c)) != 2 || len(c.Groups[c.Meta()].Replicas) != 3 {
 		t.Errorf("back at one copy, the nodes have %v", loads(c))
-	}
-	c = found(8, 1, "---")
-	if err := c.SetReplicationFactor(3); !errors.As(err, new(*topology.LevelError)) || c.Rules.Replicas != 1 {
-		t.Errorf("with older nodes: %v", err)
 	}
 }

@@ -35,7 +35,7 @@ type Report struct {
 	Replicas []Replica `json:"replicas"`
 	Stopping bool      `json:"stopping,omitempty"`
 	ClockOff bool      `json:"clock_off,omitempty"` // against most others
-	// ElectionMillis is the node's own election timeout. Older versions report none, and use that of the Rules.
+	// ElectionMillis is the node's own election timeout.
 	ElectionMillis int64 `json:"election_timeout_ms,omitempty"`
 	// Room is for how many shards the node's engine has room.
 	Room int `json:"room,omitempty"`
@@ -43,9 +43,9 @@ type Report struct {
 	// is this node's limit for that. Both are 0 if no limit applies.
 	DataBytes int64 `json:"data_bytes,omitempty"`
 	MaxBytes  int64 `json:"max_bytes,omitempty"`
-	// Usage takes their place, which older versions still read and send.
+	// Usage takes the place of DataBytes, unless it is empty: see usageIn.
 	Usage Usage `json:"usage,omitzero"`
-	// ShardBytes is the data of the node's replicas, by shard group. Older versions report none.
+	// ShardBytes is the data of the node's replicas, by shard group.
 	ShardBytes []int64 `json:"shard_bytes,omitempty"`
 	// ForClients is in the report and not in the Card, because it changes while the node runs.
 	ForClients ClientCard `json:"for_clients,omitzero"`
@@ -55,13 +55,13 @@ type Report struct {
 	Indexing bool `json:"indexing,omitempty"`
 	// BackendFails reports whether the node refuses all writes, because its storage backend cannot be written.
 	BackendFails bool `json:"backend_fails,omitempty"`
-	// Disk says which writes the volume of the node's Raft log takes. Older versions report none.
+	// Disk says which writes the volume of the node's Raft log takes. A node of 0.6.0 reports none.
 	Disk diskspace.Level `json:"disk,omitempty"`
 	// Stream is nil unless the node collects one.
 	Stream *Stream `json:"stream,omitempty"`
 	// Primary is the address of the server that the node follows by REPLICAOF, while it has a link.
 	Primary string `json:"primary,omitempty"`
-	// Links is nil if the node has not been heard lately, or has an older version.
+	// Links is nil if the node has not been heard lately.
 	Links *Links `json:"links,omitempty"`
 
 	Reachable bool `json:"reachable,omitempty"`
@@ -69,8 +69,8 @@ type Report struct {
 	Lost bool `json:"lost,omitempty"`
 	// Trouble is why the node is not Reachable.
 	Trouble string `json:"trouble,omitempty"`
-	// Mismatched reports whether the node runs, but it and this node do not accept each other's password, cluster name or
-	// certificate. Displaced reports whether another node has its address.
+	// Mismatched reports whether the node runs, but it and this node do not accept each other's password, cluster name,
+	// version or certificate. Displaced reports whether another node has its address.
 	Mismatched bool `json:"mismatched,omitempty"`
 	Displaced  bool `json:"displaced,omitempty"`
 	// Level is that of the Card in the node's last hello.

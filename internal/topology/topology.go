@@ -79,7 +79,7 @@ type Move struct {
 
 // Found makes the first topology. With fewer nodes than the rules want replicas, each node has a replica of every group.
 func Found(id string, rules Rules, nodes []Node) *Topology {
-	t := &Topology{ID: id, Epoch: 1, Level: FirstLevel, Rules: rules, Nodes: nodes, Groups: make([]Group, rules.groups()+1)}
+	t := &Topology{ID: id, Epoch: 1, Level: LevelFloor, Rules: rules, Nodes: nodes, Groups: make([]Group, rules.groups()+1)}
 	if id, _ := t.WantedSite(); id != 0 {
 		t.Site = Site{id, t.Epoch}
 	}

@@ -20,7 +20,7 @@
 //  2. Write its file here, which calls Register. A type that Redis has as a module lists its rdb.ModuleType in
 //     Modules. Packages rdb and migrate, import and export then carry its values without knowing them.
 //  3. Raise topology.Level, and make that the type's Level. Put its commands into Family, so that they obey the Level.
-//     Sites then keep the type from older sites by themselves, and MODULE LIST names the family's Module.
+//     Sites keep the type from older sites once that level is lastGatedLevel of package merging. MODULE LIST names the family's Module.
 //  4. Add samples to package datatypetest, whose suite fails for a type that has none. Its toy type is a whole type
 //     in one file.
 //  5. Name its ACL category in users.Categories, and give the console, which is a client, a view: for a value whose

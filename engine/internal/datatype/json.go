@@ -25,7 +25,7 @@ const (
 func init() {
 	Register(&Type{
 		ID: object.JSON, Kind: rdb.Module, Modules: []*rdb.ModuleType{jsonrdb.RedisModule, jsonrdb.PiecesModule},
-		Level: topology.FifthLevel, Family: &json.Family,
+		Level: topology.LevelJSON, Family: &json.Family,
 		Save: saveDocument, Loader: func(b *Builder) Loader { return &documentLoader{b: b} }, Digest: digestOfDocument,
 		Members: Members{
 			Name: "json", Get: getRoot, Each: eachRoot, Apply: applyRoot,

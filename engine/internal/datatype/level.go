@@ -11,7 +11,8 @@ import (
 )
 
 // While a cluster is upgraded, some followers do not know a new type, and could not apply its effects. So no value of
-// a type enters a cluster until the topology's level is the type's Level. A value has three ways in:
+// a type enters a cluster until the topology's level is the type's Level, if that is above topology.LevelFloor.
+// A value has three ways in:
 //
 //  1. a write command of the type's Family,
 //  2. a Builder, for RESTORE,
@@ -20,17 +21,7 @@ import (
 // Commands declare the level, so that the engine can refuse them before they run; see engine.Command.Level. All three ways
 // raise the level. Logs and snapshots are not asked about, because their values were admitted when they were written.
 
-const firstLevel = topology.FirstLevel
-
-// admit raises the cluster's level for a command that is about to need it, or returns the refusal. It ignores all but sessions.
-func admit(c *shard.Call, level int) error {
-	if level > firstLevel && c.Client != nil {
-		if session, ok := c.Client.Session.(*engine.Session); ok {
-			return session.Engine().RaiseLevel(context.Background(), level)
-		}
-	}
-	return nil
-}
+const firstLevel = topology.LevelFirst
 
 // A levelGate is the shard.Scribe of a site, which knows the levels of the other sites.
 type levelGate interface {
@@ -38,9 +29,13 @@ type levelGate interface {
 	LevelRefusal(level int) error
 }
 
-// admit is for a command that is about to write a value of the type, which a site may refuse as well.
+// admit raises the cluster's level for a session that is about to write a value of the type, or returns the refusal of the
+// cluster or the site.
 func (t *Type) admit(c *shard.Call) error {
-	if t.Level > firstLevel && c.Set().Scribed() && c.Client != nil && c.Client.Session != nil {
+	if t.Level == firstLevel || c.Client == nil || c.Client.Session == nil {
+		return nil
+	}
+	if c.Set().Scribed() {
 		for _, s := range c.Shards() {
 			if gate, ok := s.Scribe().(levelGate); ok {
 				if err := gate.LevelRefusal(t.Level); err != nil {
@@ -49,7 +44,10 @@ func (t *Type) admit(c *shard.Call) error {
 			}
 		}
 	}
-	return admit(c, t.Level)
+	if session, ok := c.Client.Session.(*engine.Session); ok {
+		return session.Engine().RaiseLevel(context.Background(), t.Level)
+	}
+	return nil
 }
 
 // PayloadLevel is the level that a cluster needs to hold the value of a DUMP payload. A damaged payload needs the first level.
@@ -57,23 +55,17 @@ func PayloadLevel(payload []byte) int {
 	if len(payload) == 0 {
 		return firstLevel
 	}
-	form := rdb.Type(payload[0])
-	if t := byKind[form.Kind()]; t != nil && t.Level == firstLevel && form != rdb.TypeStream4 && form != rdb.TypeStream5 {
-		return firstLevel // without the cost of the checksum
-	}
-	p, err := rdb.OpenPayload(payload)
-	if err != nil {
-		return firstLevel
-	}
-	t := byKind[form.Kind()]
-	if form.Kind() == rdb.Module {
+	kind := rdb.Type(payload[0]).Kind()
+	t := byKind[kind]
+	if kind == rdb.Module { // only these pay for the checksum
+		p, err := rdb.OpenPayload(payload)
+		if err != nil {
+			return firstLevel
+		}
 		t = byModule[p.Module()]
 	}
-	switch {
-	case t == nil:
+	if t == nil {
 		return firstLevel
-	case p.HasAnnex():
-		return StreamAnnexLevel
 	}
 	return t.Level
 }
@@ -85,7 +77,7 @@ func (t *Type) gated(commands []engine.Command) []engine.Command {
 		command := &commands[i]
 		command.Subcommands = t.gated(command.Subcommands)
 		if run := command.Run; run != nil && command.Is(engine.Write) {
-			if command.Level == nil {
+			if command.Level == nil && t.Level > topology.LevelFloor {
 				command.Level = engine.AtLevel(t.Level)
 			}
 			command.Run = func(c *shard.Call) error {

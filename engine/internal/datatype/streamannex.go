@@ -4,17 +4,8 @@ import (
 	"bytes"
 
 	"hyperkv/internal/rdb"
-	"hyperkv/internal/topology"
-	"hyperkv/shard"
 	"hyperkv/shard/object"
 )
-
-// StreamAnnexLevel is the feature level from which on a cluster may hold streams with an annex.
-const StreamAnnexLevel = topology.SecondLevel
-
-// AdmitStreamAnnex returns the error for a command that would give a stream idempotency state or released entries,
-// or nil once the cluster has risen to StreamAnnexLevel.
-func AdmitStreamAnnex(c *shard.Call) error { return admit(c, StreamAnnexLevel) }
 
 // IdempotencyLimits returns the limits of a stream, which are those of the settings unless own is true.
 func IdempotencyLimits(s *object.StreamView, settings *object.Limits) (l object.IdempotencyLimits, own bool) {
@@ -62,9 +53,6 @@ func annexToSave(w *Writer, s *object.StreamView, v Value) *rdb.StreamIdempotenc
 }
 
 func (l *streamLoader) StreamReleased(p rdb.StreamPending) error {
-	if err := AdmitStreamAnnex(l.b.Call); err != nil {
-		return err
-	}
 	l.group.Release(object.StreamID(p.ID), p.Count)
 	return nil
 }
@@ -75,9 +63,6 @@ func (l *streamLoader) StreamIdempotency(state *rdb.StreamIdempotency) error {
 	c, limits := l.b.Call, object.IdempotencyLimits{DurationSeconds: state.DurationSeconds, Size: state.Size}
 	if usual, _ := IdempotencyLimits(&l.stream, c.Limits()); !state.Used() && (limits == usual || !c.Exact()) {
 		return nil
-	}
-	if err := AdmitStreamAnnex(c); err != nil {
-		return err
 	}
 	a := l.stream.EnsureAnnex()
 	a.SetLimits(limits)

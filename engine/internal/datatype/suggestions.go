@@ -20,7 +20,7 @@ const (
 func init() {
 	Register(&Type{
 		ID: object.Suggestions, Kind: rdb.Module, Modules: []*rdb.ModuleType{trierdb.Module},
-		Level: topology.SixthLevel, Family: &suggest.Family,
+		Level: topology.LevelSketches, Family: &suggest.Family,
 		Save: saveSuggestions, Loader: func(b *Builder) Loader { return &suggestionsLoader{b: b} }, Digest: digestOfSuggestions,
 		Members: Members{
 			Name: "suggestions", Get: getSuggestion, Each: eachSuggestion, Apply: applySuggestions,

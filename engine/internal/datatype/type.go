@@ -31,7 +31,7 @@ type Type struct {
 	Digest func(d *Digest, v Value) bool
 	// Members says how sites merge values of this type.
 	Members Members
-	// Level is the topology.Level from which on a cluster may write values of this type.
+	// Level is the topology.Level that has brought the type. It never changes, since the CRDT metadata of sites depends on it.
 	Level int
 	// Family has the type's commands, whose writes Families puts under the Level. The types of the first level have
 	// none here: package embedded lists their families.

@@ -161,7 +161,7 @@ func (l *link) converse(caller engine.Caller, errands []*engine.Errand) error {
 	request := l.introduction(caller)
 	introduces := request != nil
 	for _, e := range errands {
-		if l.announcesWait(e) {
+		if e.Wait != nil {
 			request = appendWait(request, e.Wait)
 		}
 		request = longcopy.Append(request, e.Request)
@@ -184,7 +184,7 @@ func (l *link) converse(caller engine.Caller, errands []*engine.Errand) error {
 	for _, e := range errands {
 		var reply []byte
 		commands := e.Commands
-		if l.announcesWait(e) {
+		if e.Wait != nil {
 			commands++
 		}
 		for range commands {

@@ -20,8 +20,6 @@ import (
 type Target struct {
 	Address, Token string
 	TLS            bool
-	// ResumesWaits reports whether the node knows CLUSTER PROXY WAIT.
-	ResumesWaits bool
 }
 
 // Options say where leaders are.

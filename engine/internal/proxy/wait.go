@@ -10,14 +10,7 @@ import (
 
 // A command that may block is alone in its job. engine/cluster_resume.go says how such a command goes from leader to leader.
 
-var (
-	handedBackPrefix = []byte("*3\r\n")
-	// unblockedReply is how a leader without Target.ResumesWaits ends a wait when its leadership or its slots change.
-	unblockedReply = []byte("-" + resp.ErrUnblockedRole + "\r\n")
-)
-
-// announcesWait reports whether CLUSTER PROXY WAIT precedes an errand.
-func (l *link) announcesWait(e *engine.Errand) bool { return e.Wait != nil && l.to.ResumesWaits }
+var handedBackPrefix = []byte("*3\r\n")
 
 func appendWait(request []byte, w *engine.ForwardedWait) []byte {
 	return resp.AppendCommandString(request, "CLUSTER", "PROXY", "WAIT", strconv.FormatInt(w.MillisLeft(), 10))
@@ -27,9 +20,6 @@ func appendWait(request []byte, w *engine.ForwardedWait) []byte {
 func (l *link) takeBack(e *engine.Errand, reply []byte) bool {
 	if e.Wait == nil {
 		return false
-	}
-	if !l.to.ResumesWaits {
-		return e.Wait.Repeatable && bytes.Equal(reply, unblockedReply)
 	}
 	if rest, found := bytes.CutPrefix(reply, handedBackPrefix); !found || !bytes.HasPrefix(rest, l.elsewhere) {
 		return false

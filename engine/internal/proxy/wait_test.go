@@ -44,7 +44,7 @@ func fakeLeader(t *testing.T, token string, answer func(wait, command string) st
 			go serve(client.New(socket))
 		}
 	}()
-	return Target{Address: ln.Addr().String(), Token: token, ResumesWaits: true}
+	return Target{Address: ln.Addr().String(), Token: token}
 }
 
 func TestLongHandedOnWaitSurvivesTransfer(t *testing.T) {

@@ -32,24 +32,3 @@ func isAbsentName(name string) bool {
 	return slices.Contains(absentCommands, name) || slices.Contains(moduleCategories, name) ||
 		slices.ContainsFunc(modulePrefixes, func(prefix string) bool { return len(name) > len(prefix) && strings.HasPrefix(name, prefix) })
 }
-
-// addedCommands are those of the Catalogue that the first release lacks. A name also stands for its subcommands.
-var addedCommands = strings.Fields(`
-	bulkdel clusterscan commandlog hotkeys trimslots xcfgset xidmprecord xnack
-	client|capa client|import-source config|unset sample|names
-	cluster|cancelslotmigrations cluster|flushslot cluster|getslotmigrations cluster|migrateslots cluster|migration
-	cluster|recover cluster|reshard cluster|set
-	cluster|slot-stats cluster|syncslots`)
-
-// HasNewerRules reports whether the user has a rule that the first release cannot read.
-func (u *User) HasNewerRules() bool {
-	return u.HasDatabaseRules() || u.limits != Limits{} || slices.ContainsFunc(u.selectors, func(s *selector) bool {
-		return slices.ContainsFunc(s.rules, func(rule string) bool { return isNewerName(rule[1:]) })
-	})
-}
-
-// isNewerName reports whether the first release lacks a command, or a category with its @.
-func isNewerName(name string) bool {
-	container, _, _ := strings.Cut(name, "|")
-	return name == "@array" || isAbsentName(name) || slices.Contains(addedCommands, name) || slices.Contains(addedCommands, container)
-}

@@ -46,25 +46,6 @@ func request(line string) *Request {
 	return q
 }
 
-func TestHasNewerRules(t *testing.T) {
-	rules := Rules{Commands: NewCatalogue([]Command{{Name: "get"}, {Name: "bulkdel"}, {Name: "bulkdel|stop"}, {Name: "cluster"}, {Name: "cluster|flushslot"}})}
-	f := func(rule string, want bool) {
-		t.Helper()
-		if u, err := rules.Change(rules.New("u"), []string{rule}); err != nil || u.HasNewerRules() != want {
-			t.Errorf("%s: %v, want %v", rule, err, want)
-		}
-	}
-	f("+get", false)
-	f("+cluster", false)
-	f("alldbs", false)
-	f("db=1", true)
-	f("+bulkdel", true)
-	f("(-bulkdel|stop)", true)
-	f("-cluster|flushslot", true)
-	f("-vadd", true)
-	f("+@json", true)
-}
-
 func TestJudge(t *testing.T) {
 	f := func(rules, line string, want Reason, wantAt int) {
 		t.Helper()

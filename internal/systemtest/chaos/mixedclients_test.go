@@ -24,7 +24,7 @@ func TestClientsBesideReleasedNode(t *testing.T) {
 	expectScanBesideReleasedNode(c, a, b, old)
 	expectScriptsBesideReleasedNode(t, a, b, old)
 	expectSharingBesideReleasedNode(c, a, old, b)
-	c.expectLevel(topology.FirstLevel)
+	c.expectLevel(topology.LevelFloor)
 }
 
 func expectWaitsBesideReleasedNode(c *cluster, a, b, old *node) {
@@ -47,28 +47,26 @@ func expectWaitsBesideReleasedNode(c *cluster, a, b, old *node) {
 		}
 	}
 
-	// An old node cannot take a command back, but new nodes can send theirs on to an old leader.
+	// Blocked commands follow the leadership from one version to the other, and back.
 	c.leadAll(a)
 	direct, forwarded, ofOld := block(a, "BLPOP q 0"), block(b, "BLPOP q 0"), block(old, "BLPOP q 0")
 	reader := block(b, "XREAD BLOCK 0 STREAMS s $")
 	awaitBlocked(a, 4)
 	c.leadAll(old)
-	hears(ofOld, "UNBLOCKED")
-
-	// An old leader does not say which ID it has taken for "$".
 	lateReader := block(b, "XREAD BLOCK 0 STREAMS s $")
-	awaitBlocked(old, 4)
+	awaitBlocked(old, 5)
 	c.leadAll(b)
-	hears(lateReader, "UNBLOCKED")
 	conn := old.dial()
-	testkit.Must(t, conn, "RPUSH", "q", "job", "job")
+	testkit.Must(t, conn, "RPUSH", "q", "job", "job", "job")
 	testkit.Must(t, conn, "XADD", "s", "1", "f", "v")
 	hears(direct, "q job")
 	hears(forwarded, "q job")
+	hears(ofOld, "q job")
 	hears(reader, "s 1-0 f v")
+	hears(lateReader, "s 1-0 f v")
 }
 
-// Old and new nodes take each other's cursors, and an old leader is not sent what it does not know.
+// Old and new nodes take each other's cursors.
 func expectScanBesideReleasedNode(c *cluster, a, b, old *node) {
 	const keys = 200
 	t, conns := c.t, []*testkit.Conn{a.dial(), old.dial(), b.dial()}
@@ -90,13 +88,11 @@ func expectScanBesideReleasedNode(c *cluster, a, b, old *node) {
 	}
 }
 
-// The old node keeps its scripts to itself, and holds up nobody.
+// Nodes of both versions share their scripts.
 func expectScriptsBesideReleasedNode(t *testing.T, a, b, old *node) {
 	sha := testkit.Must(t, a.dial(), "SCRIPT", "LOAD", "return 1").Text()
 	testkit.Expect(t, b.dial(), "(integer) 1", "EVALSHA", sha, "1", "k")
-	if got := testkit.Ask(t, old.dial(), "EVALSHA", sha, "1", "k"); !strings.Contains(got, "NOSCRIPT") {
-		t.Errorf("EVALSHA at the old node: %s", got)
-	}
+	testkit.Expect(t, old.dial(), "(integer) 1", "EVALSHA", sha, "1", "k")
 	if got := testkit.Ask(t, a.dial(), "SCRIPT", "KILL"); !strings.Contains(got, "NOTBUSY") {
 		t.Errorf("SCRIPT KILL: %s", got)
 	}

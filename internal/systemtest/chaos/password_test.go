@@ -8,12 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/internal/testkit"
 	"hyperkv/internal/topology"
 )
 
 // The steps are those of "Changing the password" in docs/cluster-runbook.md. The first restarts also upgrade the nodes, so nodes with two
-// passwords serve beside the release, which knows one.
+// passwords serve beside nodes of the last release that have one.
 func TestOldPasswordIsRefusedAfterRotation(t *testing.T) {
 	t.Parallel()
 	s := releasedSetup(t)
@@ -24,18 +23,13 @@ func TestOldPasswordIsRefusedAfterRotation(t *testing.T) {
 		r.roll(n, serverPath(t), topology.Level)
 		r.awaitWrites()
 	}
-	for i, n := range r.members {
+	for _, n := range r.members {
 		roll(n, "--cluster-password", "new", "--cluster-password-previous", "old")
-		if i == 0 {
-			if got := testkit.Ask(t, n.dial(), "CONFIG", "UNSET", "timeout"); !strings.Contains(got, "feature level 3 is required") {
-				t.Errorf("CONFIG UNSET beside older nodes: %s", got)
-			}
-		}
 	}
 	for _, n := range r.members {
 		roll(n, "--cluster-password-previous=")
 	}
-	r.expectLevel(topology.FirstLevel)
+	r.expectLevel(topology.LevelFloor)
 	r.finish()
 
 	stranger := r.hosts[len(r.hosts)-1]

@@ -3,7 +3,6 @@
 package chaos
 
 import (
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
@@ -12,23 +11,15 @@ import (
 	"hyperkv/internal/testkit"
 )
 
-// firstLevelManual is the generated list of settings of 0.2.0, the oldest release that a node at the first level may run.
-const firstLevelManual = "219e053:docs/configuration.md"
-
-// What a cluster shares without raising its level, the releases have to read. So a new setting, or a new word of a setting,
-// fails here until it is listed as newer.
-func TestReleaseReadsTheSettingsOfTheFirstLevel(t *testing.T) {
+// What a cluster shares without rising above the floor, the last release has to read. So a new setting, or a new word of a setting,
+// fails here. CONFIG SET then needs a Level for it, and this test an exception.
+func TestReleaseReadsTheSharedSettings(t *testing.T) {
 	t.Parallel()
 	old := startCluster(t, setup{nodes: 1, replicas: 1, fsync: "everysec", program: releasedPath(t)}).members[0].dial()
-	manual, err := exec.Command("git", "show", firstLevelManual).Output()
-	if err != nil {
-		t.Fatal(firstLevelManual, err)
-	}
 	for _, k := range config.Keys() {
 		if k.OfNode() || k.Sensitive {
 			continue
 		}
-		absent := !k.Hidden && !strings.Contains(string(manual), "\n| `"+k.Name+"` |") // manuals list no hidden settings
 		clustered := config.Default()
 		clustered.EnableClustering = true
 		params := config.NewParams(clustered)
@@ -37,15 +28,12 @@ func TestReleaseReadsTheSettingsOfTheFirstLevel(t *testing.T) {
 			values = strings.Split(strings.TrimPrefix(k.Type(), "letters out of "), "")
 		}
 		for _, value := range values {
-			pair := config.Pair{Name: k.Name, Value: value}
-			newer := params.SharesNewer(pair)
-			if params.Set([]config.Pair{pair}) != nil {
+			if params.Set([]config.Pair{{Name: k.Name, Value: value}}) != nil {
 				continue
 			}
 			shared := params.Shared()[k.Name]
-			if reply := testkit.Ask(t, old, "CONFIG", "SET", k.Name, shared); (absent || reply != "OK") != newer {
-				t.Errorf("%s %q: listed as newer: %v, absent from %s: %v, and the release answers %s",
-					k.Name, shared, newer, firstLevelManual, absent, reply)
+			if reply := testkit.Ask(t, old, "CONFIG", "SET", k.Name, shared); reply != "OK" {
+				t.Errorf("%s %q: the release answers %s", k.Name, shared, reply)
 			}
 		}
 	}

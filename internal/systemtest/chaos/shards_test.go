@@ -11,8 +11,7 @@ import (
 	"hyperkv/internal/topology"
 )
 
-// The release derives its default number of shards from its cores. Whichever version bootstraps a mixed cluster, all nodes
-// get one number and keep running.
+// Whichever version bootstraps a mixed cluster, all nodes get one number and keep running.
 func TestMixedVersionsBootstrapWithOneNumberOfShards(t *testing.T) {
 	t.Parallel()
 	f := func(releasedNode, releasedSetting, want int) {
@@ -21,9 +20,10 @@ func TestMixedVersionsBootstrapWithOneNumberOfShards(t *testing.T) {
 		old := c.members[releasedNode]
 		old.use(releasedPath(t))
 		old.words = append(old.words, "--cluster-shards", strconv.Itoa(releasedSetting))
-		if got := c.settle().Topology; got.Rules.Shards != want || got.Level != topology.FirstLevel {
-			t.Errorf("%d shards at level %d, want %d", got.Rules.Shards, got.Level, want)
+		if got := c.settle().Topology; got.Rules.Shards != want {
+			t.Errorf("%d shards, want %d", got.Rules.Shards, want)
 		}
+		c.expectLevel(topology.LevelFloor)
 		testkit.Must(t, old.dial(), "SET", "k", "v")
 		for _, n := range c.members {
 			if strings.Contains(n.log(), "the node stops") {

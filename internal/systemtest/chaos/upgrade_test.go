@@ -4,6 +4,7 @@ package chaos
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -23,7 +24,7 @@ func releasedPath(t *testing.T) string {
 	if *released != "" {
 		return *released
 	}
-	return testkit.ReleasedBinary(t)
+	return testkit.LastReleaseBinary(t)
 }
 
 // use has the node run another hyperkv from its next start on.
@@ -53,16 +54,12 @@ func (c *cluster) awaitCard(n *node, level int) {
 	})
 }
 
-// expectLevel fails the test unless every member sees the cluster at a level.
+// expectLevel waits until every member sees the cluster at a level.
 func (c *cluster) expectLevel(level int) {
 	c.t.Helper()
 	c.settle()
 	for _, n := range c.members {
-		var s *topology.Status
-		c.await("a status", func() bool { s = n.status(); return s != nil })
-		if s.Topology.Level != level {
-			c.t.Fatalf("node %v sees level %d, want %d", n, s.Topology.Level, level)
-		}
+		c.await(fmt.Sprint(n, " to see level ", level), func() bool { s := n.status(); return s != nil && s.Topology.Level == level })
 	}
 }
 
@@ -70,17 +67,7 @@ func (c *cluster) expectLevel(level int) {
 // while the versions differ. The ballast of the run makes each version write snapshots that the other one loads.
 func TestRollingUpgradeAndBackUnderWrites(t *testing.T) {
 	t.Parallel()
-	upgradeAndRollBack(t, releasedSetup(t), topology.FirstLevel)
-}
-
-func TestRollingUpgradeOfTheLastReleaseAndBackUnderWrites(t *testing.T) {
-	t.Parallel()
 	s := releasedSetup(t)
-	s.program = testkit.LastReleaseBinary(t)
-	upgradeAndRollBack(t, s, topology.SixthLevel)
-}
-
-func upgradeAndRollBack(t *testing.T, s setup, oldLevel int) {
 	r := startRun(t, s, cmp.Or(*firstSeed, rand.Uint64N(1e9)))
 	rollAll := func(program string, level int) {
 		nodes := r.others()
@@ -99,10 +86,10 @@ func upgradeAndRollBack(t *testing.T, s setup, oldLevel int) {
 
 		r.roll(nodes[2], program, level)
 		r.awaitWrites()
-		r.expectLevel(topology.FirstLevel)
+		r.expectLevel(topology.LevelFloor)
 	}
 	rollAll(serverPath(t), topology.Level)
-	rollAll(s.program, oldLevel)
+	rollAll(s.program, topology.LevelFloor)
 	r.finish()
 	for _, n := range r.members {
 		if strings.Contains(n.log(), "cannot follow the cluster") {
@@ -119,9 +106,11 @@ func TestMixedVersionsKeepTheEpoch(t *testing.T) {
 	s := releasedSetup(t)
 	c := startCluster(t, s)
 	a, b, old := c.members[0], c.members[1], c.members[2]
+	testkit.Must(t, old.dial(), "CLUSTER", "SET", "FEATURE-LEVEL", "HOLD") // at the first level, which does not keep the cluster from the floor
 	a.words = append(a.words, "--availability-zone", "east", "--cluster-announce-client-port", "1234")
 	c.roll(a, serverPath(t), topology.Level)
 	c.roll(b, serverPath(t), topology.Level)
+	c.expectLevel(topology.LevelFloor)
 
 	// The old node leads the meta group, and encodes the topology anew with a change of its own. If that dropped a field of a
 	// card, the card's node would put the field back, at every tick.
@@ -135,33 +124,33 @@ func TestMixedVersionsKeepTheEpoch(t *testing.T) {
 
 	c.leadAll(a)
 	expectOldFollowerAgrees(c, a, old)
-	expectRefusals(t, b.dial(), "upgrade node "+old.name+" first")
-	expectNewCommandsRefusedInRules(t, b.dial(), old.dial())
-	if got := testkit.Ask(t, old.dial(), "XADD", "s", "IDMP", "p", "1", "*", "f", "v"); !strings.Contains(got, "upgrade node "+old.name) {
-		t.Errorf("forwarded by the old node: %s", got)
+	const refusal = "feature level 7 is required, and the cluster is at level 6: upgrade node "
+	if got := testkit.Ask(t, b.dial(), "LSPLICE", "list", "0", "0", "a"); !strings.Contains(got, refusal+old.name+" first") {
+		t.Errorf("a command that the old node lacks: %s", got)
 	}
-	c.expectLevel(topology.FirstLevel)
+	c.expectLevel(topology.LevelFloor)
+}
 
-	// The first new feature ends the time in which a node can go back. Node b forwards the command.
-	c.roll(old, serverPath(t), topology.Level)
-	c.expectLevel(topology.FirstLevel)
-	conn := b.dial()
-	id := testkit.Must(t, conn, "XADD", "s", "IDMP", "p", "1", "*", "f", "v").Text()
-	if again := testkit.Must(t, conn, "XADD", "s", "IDMP", "p", "1", "*", "f", "v").Text(); again != id {
-		t.Errorf("the retry has added %s beside %s", again, id)
-	}
-	c.expectLevel(topology.SecondLevel)
-	c.killAll(old)
-	old.use(s.program)
-	old.start()
-	old.mayEnd = true
-	c.await("the old version to give up", old.server.ended)
-	if !strings.Contains(old.log(), "the cluster is at feature level 2") {
-		t.Errorf("the old version does not say why it has ended:\n%s", old.log())
+// The first write that the last release would misread ends the time in which a node can go back.
+func TestReleaseDoesNotStartAboveTheFloor(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, setup{nodes: 1, replicas: 1, fsync: "everysec", flags: []string{"--site-id", "1", "--site-password", "secret"}})
+	n := c.members[0]
+	c.await("a write", func() bool { return c.tell(n, "HSET", "h", "f", "v") == nil })
+	c.expectLevel(topology.LevelFloor)
+	testkit.Must(t, n.dial(), "HEXPIRE", "h", "1000", "FIELDS", "1", "f")
+	c.expectLevel(topology.LevelDots)
+	c.killAll(n)
+	n.use(releasedPath(t))
+	n.start()
+	n.mayEnd = true
+	c.await("the old version to give up", n.server.ended)
+	if !strings.Contains(n.log(), "the cluster is at feature level 7") {
+		t.Errorf("the old version does not say why it has ended:\n%s", n.log())
 	}
 }
 
-// expectOldFollowerAgrees has a new leader run the newer commands that need no higher level, and compares the old follower's data.
+// expectOldFollowerAgrees has a new leader run commands that need no level above the floor, and compares the old follower's data.
 func expectOldFollowerAgrees(c *cluster, leader, old *node) {
 	t, conn := c.t, leader.dial()
 	for line := range strings.Lines(`HSETEX {k}h NX FIELDS 2 a 1 b 2 PX 100000000
@@ -178,6 +167,10 @@ func expectOldFollowerAgrees(c *cluster, leader, old *node) {
 		XGROUP CREATE {k}s g 0 ENTRIESREAD 9
 		XREADGROUP GROUP g one COUNT 1 STREAMS {k}s >
 		XREADGROUP GROUP g two CLAIM 0 STREAMS {k}s >
+		XADD {k}s IDMP p 1 * f v
+		JSON.SET {k}j $ [1]
+		BF.ADD {k}b item
+		FT.CREATE i PREFIX 1 none SCHEMA t TEXT
 		SET foo 1
 		CLUSTER FLUSHSLOT 12182
 		SET doomed 1
@@ -194,6 +187,9 @@ func expectOldFollowerAgrees(c *cluster, leader, old *node) {
 		ZRANGE {k}u 0 -1 WITHSCORES
 		XPENDING {k}s g
 		XINFO GROUPS {k}s
+		JSON.GET {k}j
+		BF.EXISTS {k}b item
+		FT._LIST
 		EXISTS foo
 		EXISTS doomed
 		CONFIG GET notify-keyspace-events
@@ -205,41 +201,5 @@ func expectOldFollowerAgrees(c *cluster, leader, old *node) {
 			got = testkit.Ask(t, follower, read...)
 			return got == want
 		})
-	}
-}
-
-// expectRefusals sends what needs the second level in each way that a command can take.
-func expectRefusals(t *testing.T, conn *testkit.Conn, refusal string) {
-	f := func(command ...string) {
-		t.Helper()
-		if got := testkit.Ask(t, conn, command...); !strings.Contains(got, refusal) {
-			t.Errorf("%q: %s", command, got)
-		}
-	}
-	f("XADD", "{k}s", "IDMPAUTO", "p", "*", "f", "v")
-	f("XNACK", "{k}s", "g", "FAIL", "IDS", "1", "1-1")
-	f("EVAL", "return redis.call('XCFGSET', KEYS[1], 'IDMP-MAXSIZE', 5)", "1", "{k}s")
-	f("ACL", "SETUSER", "app", "db=1")
-	f("CONFIG", "SET", "maxmemory-policy", "allkeys-lrm")
-	testkit.Must(t, conn, "MULTI")
-	testkit.Must(t, conn, "SET", "{k}unset", "1")
-	testkit.Must(t, conn, "XCFGSET", "{k}s", "IDMP-MAXSIZE", "5")
-	f("EXEC")
-	testkit.Expect(t, conn, "(nil)", "GET", "{k}unset")
-}
-
-// expectNewCommandsRefusedInRules tries an ACL rule for each command that the old node lacks, and therefore could not read.
-func expectNewCommandsRefusedInRules(t *testing.T, upgraded, old *testkit.Conn) {
-	released := map[string]bool{}
-	for _, name := range testkit.Must(t, old, "COMMAND", "LIST").Elems {
-		released[name.Text()] = true
-	}
-	for _, name := range testkit.Must(t, upgraded, "COMMAND", "LIST").Elems {
-		if released[name.Text()] {
-			continue
-		}
-		if got := testkit.Ask(t, upgraded, "ACL", "SETUSER", "probe", "-"+name.Text()); !strings.Contains(got, "feature level") {
-			t.Errorf("a rule about %s: %s", name.Text(), got)
-		}
 	}
 }

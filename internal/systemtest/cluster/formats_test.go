@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"hyperkv/internal/testkit"
+	"hyperkv/internal/topology"
 )
 
 // The fixture is the directory of an only node at feature level 1: snapshots, and behind them in the log effects, a
@@ -30,20 +31,17 @@ func TestDataOfLevelOneOpens(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Start(t, a)
-	s.Settle(t)
+	s.Await(t, "the rise to the floor", func(st *topology.Status) bool { return st.Settled() && st.Topology.Level == topology.LevelFloor })
 	s.client(a).expect("GET a;PEXPIRETIME a;HGETALL b;XLEN c;LRANGE d 0 -1;DBSIZE;SELECT 3;GET b;CONFIG GET timeout;ACL USERS;FCALL f 0",
 		"saved; 99999999999999; [f v]; 1; [x y]; 4; OK; 1; [timeout 900]; [ann default]; 7")
 
-	// With many users, deltas follow the whole topologies of the fixture.
+	// Deltas follow the whole topologies of the fixture.
 	x := s.client(a)
 	x.expect("MULTI", "OK")
 	for i := range 1000 {
 		x.expect("ACL SETUSER user"+strconv.Itoa(i), "QUEUED")
 	}
 	x.expect("EXEC;ACL SETUSER last on >secret", "[OK …]; OK")
-	if level := s.Settle(t).Topology.Level; level != 4 {
-		t.Errorf("the cluster is at level %d", level)
-	}
 	s.Kill(t, a)
 	s.Start(t, a)
 	s.Settle(t)

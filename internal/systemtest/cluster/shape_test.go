@@ -84,9 +84,6 @@ func TestOneCopyToThreeAndBack(t *testing.T) {
 		s.refuses(a, "set replication-factor three", "not an integer")
 		s.refuses(a, "set databases 3", `no cluster setting "databases"`)
 		x.expect("CLUSTER SET REPLICATION-FACTOR 3 NOW;CONFIG SET maxmemory 0", "ERR syntax error; OK")
-		if level := s.Settle(s).Topology.Level; level != topology.FirstLevel {
-			s.Errorf("the refusals have raised the level to %d", level)
-		}
 
 		stop := s.count(b)
 		s.operate(a, "set replication-factor 3 --force")

@@ -160,25 +160,6 @@ func TestStreamWaitKnowsAFollowerThatHasJustCome(t *testing.T) {
 	})
 }
 
-func TestStreamIsRefusedWithAnOlderNode(t *testing.T) {
-	t.Parallel()
-	s := story{t, testkit.NewCluster(t, 3, strings.Fields(followedFlags)...)}
-	s.Under = []string{"sh", "-c", `shift; exec "$0" "$@"`, testkit.BinaryWithoutSketches(t)}
-	s.Start(t, a)
-	s.Under = nil
-	s.Start(t, b)
-	s.Start(t, c)
-	s.Settle(t)
-	s.client(b).expect("SET k v", "OK")
-	server := systemtest.StartWithDebug(t, 1)
-	f := follower{client{s, testkit.Connect(t, server)}, server}
-	systemtest.Follow(t, f.Conn, s.Nodes[b].Addr)
-	awaitLogLine(t, server, "The cluster cannot be followed: the nodes [a] run a version that has no stream")
-	s.Kill(t, a)
-	s.Start(t, a)
-	f.awaits("GET k", "v")
-}
-
 // TestStreamRunbook runs the commands of the manual, with a folder in the place of the bucket.
 func TestStreamRunbook(t *testing.T) {
 	tell(t, 3, followedFlags+"--auth-password PASSWORD", func(s story) {

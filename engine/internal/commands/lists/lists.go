@@ -79,7 +79,7 @@ var Family = engine.Family{Name: "list", Portion: shard.OfQueues, Commands: []en
 	Summary: "Replaces the element at a place of a list.",
 	Since:   "1.0.0", Complexity: "O(log(N)) where N is the length of the list.", Syntax: "key index element",
 }, {
-	Name: "LSPLICE", Arity: -4, Run: lsplice, Level: engine.AtLevel(topology.SeventhLevel),
+	Name: "LSPLICE", Arity: -4, Run: lsplice, Level: engine.AtLevel(topology.LevelDots),
 	Flags: engine.Write | engine.DenyOOM, Keys: engine.OneKey("RW insert delete"),
 	Summary: "Internal: replaces some elements in the middle of a list, as a merge between sites has found them.",
 	Since:   "HyperKV 0.7.0", Complexity: "O(M*log(N)) where N is the length of the list and M the number of elements added or removed.",

@@ -12,9 +12,7 @@ import (
 	"hyperkv/engine/internal/users"
 	"hyperkv/internal/search/lexicon"
 	"hyperkv/internal/search/schema"
-	"hyperkv/internal/search/text"
 	"hyperkv/internal/slot"
-	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -61,14 +59,6 @@ func checkRoomFor(c *shard.Call, added int) error {
 func sharedBytesOf(name string, words lexicon.Set) int {
 	pages, bytes := words.StoredSize()
 	return bytes + pages*(3*len(name)+256)
-}
-
-// levelOfIndex is the Level of FT.CREATE. An older node would refuse a definition in Chinese.
-func levelOfIndex(_ *engine.Engine, args [][]byte) int {
-	if definition, err := schema.Parse(schema.Strings(args[2:])); err == nil && definition.Language == text.Chinese {
-		return topology.SixthLevel
-	}
-	return topology.FifthLevel
 }
 
 const (

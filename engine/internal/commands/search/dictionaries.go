@@ -9,7 +9,6 @@ import (
 	"hyperkv/engine/internal/indexes"
 	"hyperkv/internal/search/lexicon"
 	"hyperkv/internal/search/schema"
-	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -18,7 +17,7 @@ import (
 // those of the indexes, and exists while it has a word.
 var spellingCommands = []engine.Command{{
 	Name: "FT.DICTADD", Arity: -3, Run: forgiving(dictionaryAdd), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
-	Shares: engine.Always, Level: engine.AtLevel(topology.SixthLevel),
+	Shares:  engine.Always,
 	Summary: "Adds words to a dictionary for FT.SPELLCHECK.",
 	Since:   "1.4.0", Complexity: "O(N log N) with the number of words", Syntax: "dictionary word [word ...]",
 }, {
@@ -32,9 +31,9 @@ var spellingCommands = []engine.Command{{
 	Since:   "1.4.0", Complexity: "O(N log N) with the size of the dictionary", Syntax: "dictionary",
 }, {
 	Name: "FT.SPELLCHECK", Arity: -3, Start: reading(spellCheck).start, Run: reading(spellCheck).inUnit, Scope: engine.ScopeAll, Flags: queries, Databases: selected,
-	InCluster: reading(spellCheck).inCluster, Level: engine.AtLevel(topology.SixthLevel), // older nodes lack the errand; nothing is raised
-	Summary: "Suggests other words for those of a query that an index lacks.",
-	Since:   "1.4.0", Complexity: "O(N) with the words of the index and of the dictionaries, for each word that the index lacks",
+	InCluster: reading(spellCheck).inCluster,
+	Summary:   "Suggests other words for those of a query that an index lacks.",
+	Since:     "1.4.0", Complexity: "O(N) with the words of the index and of the dictionaries, for each word that the index lacks",
 	Syntax: "index:string query [DISTANCE distance:integer] [terms(TERMS inclusion(INCLUDE | EXCLUDE) dictionary) ...] " + commonSyntax,
 }}
 

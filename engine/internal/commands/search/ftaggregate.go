@@ -122,7 +122,7 @@ func (q *aggregateRequest) feed(f *finder, pipeline *aggregate.Run) {
 func (q *aggregateRequest) eachRow(f *finder, push func(*aggregate.Row)) {
 	plan := q.plan
 	columns, needsValues := make([]column, len(plan.Loads)), plan.LoadsAll
-	withArrays := q.hasArrays() && (q.assignment == nil || q.assignment.takesShown)
+	withArrays := q.hasArrays()
 	for i, load := range plan.Loads {
 		if columns[i].isScore = q.addsScores && load.Identifier == aggregate.ScoreProperty; !columns[i].isScore {
 			columns[i] = q.newColumn(load.Identifier, load.IsImplicit)

@@ -170,7 +170,7 @@ func (p *profile) texts() []string {
 
 // noteNode takes the texts of a node. It keeps the first, which are not those of the errand that only loads a deep page.
 func (p *profile) noteNode(texts []string) {
-	if p == nil || len(texts) != 2 { // an older node has none
+	if p == nil || len(texts) != 2 {
 		return
 	}
 	whole := p

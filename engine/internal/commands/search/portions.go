@@ -75,7 +75,7 @@ func (q *aggregateRequest) feedPortion(f *finder, plan *aggregate.Plan, from agg
 	return pipeline
 }
 
-// gatherPortion is feedPortion for the whole cluster. An older node knows no portions, and sends all its rows if it can.
+// gatherPortion is feedPortion for the whole cluster.
 func (q *aggregateRequest) gatherPortion(args []string, from aggregate.Bookmark, bytes int) *aggregate.Run {
 	nodes, before := 1, q.bytes
 	if t := q.gathering.node.Status().Topology; t != nil {

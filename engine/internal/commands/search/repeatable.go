@@ -13,7 +13,7 @@ import (
 // change is there already. The effect is the ordinary command.
 var repeatables = []engine.Command{{
 	Name: "FT._CREATEIFNX", Arity: -3, Run: forgiving(unless(hasIndex, "FT.CREATE", create)), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
-	Shares: engine.Always, Level: levelOfIndex,
+	Shares:  engine.Always,
 	Summary: "FT.CREATE, unless the index exists.",
 	Since:   "2.0.0", Complexity: "O(1). The existing keys are indexed in the background", Syntax: "index:string argument [argument ...]",
 }, {

@@ -25,7 +25,7 @@ var selected = engine.DatabaseSpec{Selected: true}
 // Family is the table of the commands of search. Since names the version of Redis' search module.
 var Family = engine.Family{Name: familyName, Module: "search", Attach: attach, Commands: slices.Concat([]engine.Command{{
 	Name: "FT.CREATE", Arity: -3, Run: create, Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
-	Shares: engine.Always, Level: levelOfIndex,
+	Shares:  engine.Always,
 	Summary: "Makes an index of hashes or JSON documents.",
 	Since:   "1.0.0", Complexity: "O(1). The existing keys are indexed in the background",
 	Syntax: "index:string [ON data-type(HASH | JSON)] [PREFIX count prefix [prefix ...]] [FILTER filter] [LANGUAGE language] " +

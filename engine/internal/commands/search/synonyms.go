@@ -9,7 +9,6 @@ import (
 	"hyperkv/internal/search/query"
 	"hyperkv/internal/search/schema"
 	"hyperkv/internal/search/text"
-	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -18,7 +17,7 @@ import (
 // again.
 var synonymCommands = []engine.Command{{
 	Name: "FT.SYNUPDATE", Arity: -4, Run: forgiving(synonymUpdate), Scope: engine.ScopeAll, Flags: defines | engine.DenyOOM, Categories: onlySearch, Databases: selected,
-	Shares: engine.Always, Level: engine.AtLevel(topology.SixthLevel),
+	Shares:  engine.Always,
 	Summary: "Adds words to a group of synonyms.",
 	Since:   "1.2.0", Complexity: "O(N) with the number of words", Syntax: "index:string group [SKIPINITIALSCAN] word [word ...]",
 }, {

@@ -46,7 +46,7 @@ type errand struct {
 	user  string
 	proto int
 
-	// An older node sends none of these. takesShown reports whether the sender can read an aggregate.Value with Shown.
+	// takesShown is always set, because a node of 0.6.0 sends no aggregate.Value with Shown without it.
 	takesShown, isProfiled, isLimited bool
 	// An aggregateErrand with portionBytes wants so many bytes of the rows behind from.
 	portionBytes int
@@ -177,9 +177,7 @@ func (e *errand) pass(w *wire) {
 	passFlag(w, &e.withContent)
 	passList(w, &e.keys, passText)
 	passText(w, &e.user)
-	if passNumber(w, &e.proto); w.reads && len(w.bytes) == 0 {
-		return
-	}
+	passNumber(w, &e.proto)
 	passFlag(w, &e.takesShown)
 	passFlag(w, &e.isProfiled)
 	passFlag(w, &e.isLimited)

@@ -32,13 +32,6 @@ func TestReportArrivesWholeOrNotAtAll(t *testing.T) {
 	}
 }
 
-func TestErrandOfAnOlderNodeLacksItsLastFields(t *testing.T) {
-	message, got := encode(&errand{proto: 3, takesShown: true}), new(errand)
-	if err := decode(message[:len(message)-6], got); err != nil || got.proto != 3 || got.takesShown {
-		t.Errorf("%+v, %v", got, err)
-	}
-}
-
 func FuzzReport(f *testing.F) {
 	f.Add(encode(&someReport))
 	f.Add(encode(&report{spellings: []spelling{{1, "word", 2, true}}}))

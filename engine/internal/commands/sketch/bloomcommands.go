@@ -63,7 +63,7 @@ var bloomFamily = engine.Family{Name: "bloom", Commands: []engine.Command{{
 	Summary: "Restores one chunk of BF.SCANDUMP.",
 	Since:   "1.0.0", Complexity: "O(N) with the size of the chunk, and for the first chunk of the filter", Syntax: "key iterator:integer data",
 }, writeCommand("BF.WRITE", bloomWrite), {
-	Name: bloomAddHashes, Arity: 3, Run: bloomAddHashed, Flags: writes, Keys: updatedKey, Level: engine.AtLevel(topology.SeventhLevel),
+	Name: bloomAddHashes, Arity: 3, Run: bloomAddHashed, Flags: writes, Keys: updatedKey, Level: engine.AtLevel(topology.LevelDots),
 	Summary: "Internal: adds the items of another site to a Bloom filter, by their hashes.",
 	Since:   "HyperKV 0.7.0", Complexity: "O(K) for each item, with the number of hashes and layers", Syntax: "key hashes",
 }}}

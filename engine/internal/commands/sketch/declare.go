@@ -60,7 +60,7 @@ func (d *declaration) declare() {
 		members = members.WithJournal(d.journal(d))
 	}
 	datatype.Register(&datatype.Type{
-		ID: d.id, Kind: rdb.Module, Modules: []*rdb.ModuleType{d.module}, Level: topology.SixthLevel, Family: d.family,
+		ID: d.id, Kind: rdb.Module, Modules: []*rdb.ModuleType{d.module}, Level: topology.LevelSketches, Family: d.family,
 		Save: d.write, Digest: d.digest, Members: members,
 		Loader: func(b *datatype.Builder) datatype.Loader { return &loader{of: d, builder: b} },
 	})

@@ -64,7 +64,7 @@ var groups = []engine.Command{{
 	Since:   "5.0.0", Complexity: "O(1) for each message ID processed.",
 	Syntax: "key group id [id ...]",
 }, {
-	Name: "XNACK", Arity: -7, Run: xnack, Level: annexLevel,
+	Name: "XNACK", Arity: -7, Run: xnack,
 	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
 	Summary: "Gives pending entries back to their group, so that any consumer can claim them at once.",
 	Since:   "8.8.0", Complexity: "O(1) for each entry ID processed.",

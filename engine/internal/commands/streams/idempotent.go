@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"math/bits"
 
-	"hyperkv/engine"
 	"hyperkv/engine/internal/datatype"
 	"hyperkv/internal/rdb"
 	"hyperkv/internal/xxh3"
@@ -65,34 +64,7 @@ func (o *idempotency) parse(args [][]byte) error {
 // replayed reports whether the command comes from a primary or a log, which has already decided the outcome.
 func replayed(c *shard.Call) bool { return c.Client != nil && c.Client.Primary }
 
-// annexLevel is the engine.Command.Level of the commands that give a stream an annex.
-var annexLevel = engine.AtLevel(datatype.StreamAnnexLevel)
-
-// xaddLevel looks for IDMP and IDMPAUTO among the options of XADD, which end at the ID.
-func xaddLevel(_ *engine.Engine, args [][]byte) int {
-	for at := 2; at < len(args); at++ {
-		switch arg := args[at]; {
-		case resp.WordIs(arg, "IDMP"), resp.WordIs(arg, "IDMPAUTO"):
-			return datatype.StreamAnnexLevel
-		case resp.WordIs(arg, "MAXLEN"), resp.WordIs(arg, "MINID"), resp.WordIs(arg, "LIMIT"):
-			if at++; at < len(args) && (string(args[at]) == "~" || string(args[at]) == "=") {
-				at++
-			}
-		case !resp.WordIs(arg, "NOMKSTREAM") && !isReferences(arg):
-			return 0
-		}
-	}
-	return 0
-}
-
-// admitIdempotency refuses idempotency state where it cannot be kept. It may raise a cluster's level, so it is a command's last check.
-func admitIdempotency(c *shard.Call) error {
-	if err := refuseAtSite(c); err != nil {
-		return err
-	}
-	return datatype.AdmitStreamAnnex(c)
-}
-
+// refuseAtSite refuses idempotency state where it cannot be kept.
 func refuseAtSite(c *shard.Call) error {
 	if c.Site(c.Key()) != 0 {
 		return errIDMPAtSite
@@ -190,7 +162,7 @@ func xcfgset(c *shard.Call) error {
 			return err
 		}
 	}
-	if err := admitIdempotency(c); err != nil {
+	if err := refuseAtSite(c); err != nil {
 		return err
 	}
 	before, own := datatype.IdempotencyLimits(&s, c.Limits())
@@ -258,7 +230,7 @@ func xidmprecord(c *shard.Call) error {
 	if !replayed(c) && !s.Has(id) { // in a replay, the entry's own XADD may have trimmed it
 		return cmp.Or(refuseAtSite(c), error(errNoSuchEntry))
 	}
-	if err := admitIdempotency(c); err != nil {
+	if err := refuseAtSite(c); err != nil {
 		return err
 	}
 	var first object.StreamID

@@ -3,7 +3,6 @@ package streams
 import (
 	"math"
 
-	"hyperkv/engine/internal/datatype"
 	"hyperkv/resp"
 	"hyperkv/shard"
 	"hyperkv/shard/object"
@@ -90,9 +89,6 @@ func xnack(c *shard.Call) error {
 		if err := c.CheckNewPending(); err != nil {
 			return err
 		}
-	}
-	if err := datatype.AdmitStreamAnnex(c); err != nil {
-		return err
 	}
 	if r.force {
 		s.PinIDs(ids)

@@ -18,7 +18,7 @@ func between(first, last string) *shard.Portion {
 }
 
 var entries = []engine.Command{{
-	Name: "XADD", Arity: -5, Run: xadd, Level: xaddLevel,
+	Name: "XADD", Arity: -5, Run: xadd,
 	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.DenyOOM | engine.Fast,
 	Summary: "Adds an entry to a stream, which is created if it is not there.",
 	Since:   "5.0.0", Complexity: "O(1) when adding a new entry, O(N) when trimming where N being the number of entries evicted.",
@@ -88,13 +88,13 @@ var entries = []engine.Command{{
 	},
 	Tips: []string{"nondeterministic_output"},
 }, {
-	Name: "XCFGSET", Arity: -2, Run: xcfgset, Level: annexLevel,
+	Name: "XCFGSET", Arity: -2, Run: xcfgset,
 	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.Fast,
 	Summary: "Sets how long a stream remembers idempotent IDs, and how many per producer.",
 	Since:   "8.6.0", Complexity: "O(1)",
 	Syntax: "key [IDMP-DURATION idmp-duration:integer] [IDMP-MAXSIZE idmp-maxsize:integer]",
 }, {
-	Name: "XIDMPRECORD", Arity: 5, Run: xidmprecord, Level: annexLevel,
+	Name: "XIDMPRECORD", Arity: 5, Run: xidmprecord,
 	Keys: engine.OneKey("RW update"), Flags: engine.Write | engine.DenyOOM | engine.Fast,
 	Summary: "Records a producer's idempotent ID for an existing entry; used by replication.",
 	Since:   "8.6.2", Complexity: "O(log N) with N being the number of idempotent IDs in the stream.",
@@ -218,7 +218,7 @@ func xadd(c *shard.Call) error {
 		return errTooLarge
 	}
 	if idempotent {
-		if err := admitIdempotency(c); err != nil {
+		if err := refuseAtSite(c); err != nil {
 			return err
 		}
 	}

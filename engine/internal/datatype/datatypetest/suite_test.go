@@ -298,8 +298,6 @@ func testSites(t *testing.T) {
 		}),
 			func() bool { got = n.read(s, s.name); return got.shared == want.shared })
 	}
-	a.awaitLevels()
-	b.awaitLevels()
 	eachShared := func(f func(s *sample, key string)) {
 		eachSample(func(s *sample, key string) {
 			if !s.notAtSites {
@@ -331,14 +329,6 @@ func testSites(t *testing.T) {
 	testkit.Expect(t, a, "(integer) 1", "EXISTS", "conflict")
 }
 
-// awaitLevels waits until all shards of a site take JSON writes.
-func (n *node) awaitLevels() {
-	n.t.Helper()
-	other := n.keyOnOtherShard("probe")
-	testkit.AwaitReply(n.t, n, "OK", "JSON.MSET", "probe", "$", "1", other, "$", "1")
-	n.must("DEL", "probe", other)
-}
-
 // A server that becomes a site shares the documents that it has. Both sites keep them on disk between the edits.
 func testDocumentsAtSites(t *testing.T) {
 	testkit.Slow(t)
@@ -347,7 +337,6 @@ func testDocumentsAtSites(t *testing.T) {
 	portA, portB := freePort(t), freePort(t)
 	a := start(t, append(stored, "site_id=1", "site_port="+portA, "site_peers=2=127.0.0.1:"+portB)...)
 	b := start(t, newBackend(), "site_id=2", "site_port="+portB, "site_peers=1=127.0.0.1:"+portA)
-	b.awaitLevels()
 	eachSample(func(s *sample, key string) {
 		if s.of != object.JSON {
 			return
