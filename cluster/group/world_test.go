@@ -16,8 +16,8 @@ import (
 	"time"
 
 	"hyperkv/cluster/group"
+	"hyperkv/internal/frail"
 	"hyperkv/internal/testkit"
-	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/raftlog"
 )
 

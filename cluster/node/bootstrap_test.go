@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"hyperkv/internal/frail"
 	"hyperkv/internal/topology"
-	"hyperkv/persist/disk/frail"
 )
 
 func TestLoneNodeBootstrapsAndGainsCopies(t *testing.T) {

@@ -19,9 +19,9 @@ import (
 
 	"hyperkv/cluster/group"
 	"hyperkv/cluster/node"
+	"hyperkv/internal/frail"
 	"hyperkv/internal/testkit"
 	"hyperkv/internal/topology"
-	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/raftlog"
 )
 

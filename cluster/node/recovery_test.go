@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"hyperkv/cluster/node"
+	"hyperkv/internal/frail"
 	"hyperkv/internal/testkit"
 	"hyperkv/internal/topology"
-	"hyperkv/persist/disk/frail"
 )
 
 // restart starts a machine at its address of startAll.

@@ -143,7 +143,7 @@ var allowed = []struct {
 	{"persist/archive/s3", []string{"persist/archive", "internal/tlsconfig", "internal/backoff"}},
 	{"persist/raftlog", []string{"persist/wal", "persist/disk", "internal/diskspace", "internal/watchdog"}},
 	{"persist/wal", []string{"persist/disk", "internal/..."}},
-	{"persist/disk/frail", []string{"persist/disk"}},
+	{"internal/frail", []string{"persist/disk"}},
 	{"persist/disk", []string{"internal/diskspace", "internal/prefetch"}},
 	{"cluster/replication", []string{"resp", "internal/..."}},
 	{"cluster/node", []string{"cluster/group", "cluster/peer", "internal/backoff", "internal/diskspace", "internal/longcopy", "internal/slot", "internal/topology"}},
@@ -237,7 +237,7 @@ var allowed = []struct {
 }
 
 // forTests are imported by tests only.
-var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "persist/disk/frail", "shard/crdt/crdttest",
+var forTests = []string{"internal/testkit", "internal/difftest", "internal/familykit", "internal/lua/luatest", "internal/frail", "shard/crdt/crdttest",
 	"internal/clustertest", "internal/search/searchtest", "internal/systemtest", "internal/testkit/netns", "bench/internal/toy"}
 
 // doors names for each third-party library the one package that lets it in. Tests

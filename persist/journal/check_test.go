@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"hyperkv/persist/disk/frail"
+	"hyperkv/internal/frail"
 	"hyperkv/persist/wal"
 )
 

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"hyperkv/internal/effect"
+	"hyperkv/internal/frail"
 	"hyperkv/internal/testkit"
-	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
 )
 

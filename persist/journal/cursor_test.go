@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hyperkv/internal/effect"
-	"hyperkv/persist/disk/frail"
+	"hyperkv/internal/frail"
 )
 
 // A stepPlayer plays into a world, puts off each unit until the next comes, and calls applied behind each unit.

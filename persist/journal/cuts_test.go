@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"hyperkv/internal/effect"
-	"hyperkv/persist/disk/frail"
+	"hyperkv/internal/frail"
 	"hyperkv/persist/wal"
 )
 

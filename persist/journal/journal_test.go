@@ -14,9 +14,9 @@ import (
 	"testing"
 
 	"hyperkv/internal/effect"
+	"hyperkv/internal/frail"
 	"hyperkv/internal/testkit"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
 )
 

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"hyperkv/internal/effect"
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 )
 
 // Each cause makes writers wait, and the round that Lagging has asked for ends the wait.

@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"hyperkv/persist/disk/frail"
+	"hyperkv/internal/frail"
 	"hyperkv/persist/wal"
 )
 

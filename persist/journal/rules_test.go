@@ -9,8 +9,8 @@ import (
 	"slices"
 	"testing"
 
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 )
 
 // After a power loss each shard replays a prefix of its units, with everything that was synced on all logs. Later

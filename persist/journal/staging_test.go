@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"hyperkv/internal/effect"
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/wal"
 )
 

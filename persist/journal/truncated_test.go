@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"hyperkv/persist/disk/frail"
+	"hyperkv/internal/frail"
 	"hyperkv/persist/wal"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 	"hyperkv/persist/raftlog"
 )
 

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 )
 
 // content is what a test stores: blocks by shard.

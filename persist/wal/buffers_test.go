@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"hyperkv/persist/disk/frail"
+	"hyperkv/internal/frail"
 )
 
 func TestLogsKeepNoLargeBuffers(t *testing.T) {

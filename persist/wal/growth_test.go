@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"testing"
 
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 )
 
 func compact(d disk.Disk) Options {

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 )
 
 const testIdentity = 0x1234

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"hyperkv/persist/disk/frail"
+	"hyperkv/internal/frail"
 )
 
 // A segment is reserved under another name than it has when it is written, and an error is about

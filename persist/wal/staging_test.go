@@ -7,8 +7,8 @@ import (
 	"runtime"
 	"testing"
 
+	"hyperkv/internal/frail"
 	"hyperkv/persist/disk"
-	"hyperkv/persist/disk/frail"
 )
 
 func stagedOptions(d disk.Disk) Options {

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"hyperkv/persist/disk/frail"
+	"hyperkv/internal/frail"
 )
 
 // Syncs fail, also those of the system with nobody who asks, and then the medium lacks what
