@@ -31,17 +31,22 @@ SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
 # All tests of these packages need processes, namespaces or other programs, so `make test` does not link them.
 SYSTEM := $(addprefix internal/systemtest/,chaos cluster guest limits migration packaging packaging/container process replication sites) \
 	deploy/monitoring examples python
-# The tests of whole processes run in PLAIN, but for those of storage and limits. They take longest, so they start early.
-SYSTEMTEST = $(filter-out %/storage %/limits,$(shell $(GO) list -e ./internal/systemtest/...))
+# These take longest, so they start first.
+LONG := $(addprefix hyperkv/internal/systemtest/,storage limits sites cluster chaos packaging)
+# These run once for each library of their backend.
+BACKENDS := hyperkv/persist/backend/lmdb hyperkv/internal/liblmdb hyperkv/persist/backend/rocksdb
+PACKAGES = $(shell $(GO) list -e ./...)
+# Tests wait much, so one more runs at a time than there are cores.
+JOBS = $$(($$(getconf _NPROCESSORS_ONLN) + 1))
 
-# The stages of the tests, each as its flags and packages. QUICK is `make test`; `make test-all` adds the others.
-QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%) hyperkv/internal/clustertest,$(shell $(GO) list -e ./...))
-# A package whose tests all run with invariants or with a backend's tag does not run them without.
-PLAIN      = ./shard ./engine/embedded $(SYSTEMTEST) $(filter-out hyperkv/shard% hyperkv/engine% hyperkv/internal/systemtest%,$(shell $(GO) list -e ./...))
-RACE       = -race $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/clustertest hyperkv/internal/systemtest%,$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...))
-INVARIANTS = ./shard/... ./engine/...
+# The packages of the stages. QUICK is `make test`. In `make test-all`, each package runs in full in one of PLAIN, INVARIANTS and BACKENDS.
+QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%) hyperkv/internal/clustertest,$(PACKAGES))
+INVARIANTS = $(filter hyperkv/shard% hyperkv/engine%,$(PACKAGES))
+PLAIN      = $(LONG) $(filter-out $(LONG) $(BACKENDS) $(INVARIANTS),$(PACKAGES))
+RACE       = $(shell .ci/due $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%, \
+	$(shell $(GO) list -e ./engine/... ./shard/... ./netio/... ./persist/... ./cluster/... ./cmd/... ./internal/...)))
 
-.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-python test-all test-plain test-others test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz check lint bench bench-disk fuzz docs clean
+.PHONY: run cluster cluster-kill cluster-stop build profile test test-cluster test-processes test-python test-all test-plain test-race test-invariants test-backends test-arm64 test-fuzz check lint bench bench-disk fuzz docs clean
 
 run: build
 	$(BIN) serve --port $(PORT)
@@ -84,9 +89,8 @@ profile:
 go-test = GO="$(GO)" .ci/go-test -tags "$(strip $(LMDB_TAG) $(1))"
 
 # Each package's own tests, in their smaller sizes, and all transcripts, with nothing but Go and a C compiler: see testkit.Slow.
-# Tests wait much, so one package more runs than there are cores.
 test:
-	@HYPERKV_TEST_TIER=quick $(call go-test) -short -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) $(QUICK)
+	@HYPERKV_TEST_TIER=quick $(call go-test) -short -p $(JOBS) $(QUICK)
 	@HYPERKV_TEST_TIER=quick $(call go-test,poll_opt) -short ./netio
 	@$(if $(LMDB),,echo "NOT TESTED: persist/backend/lmdb, internal/liblmdb, and the cases of internal/systemtest/storage that need lmdb")
 
@@ -111,43 +115,32 @@ test-processes:
 test-python:
 	$(call go-test) -run '^TestPackage$$/^test_[cls]|^TestOneVersion$$' ./python
 
-# Everything: the checks; all tests in full, with processes and other servers; those of the concurrent
-# packages under the race detector (with fewer stories and smaller sizes); the structures and schedules
-# with their invariants walked; and the backends that need a tag. .ci/install lists the programs that it needs.
-# `make test-all STAGES="race fuzz"` runs only those stages.
+# All tests in full, with processes and other servers; the structures and schedules with their invariants walked; each library of a
+# backend; the concurrent packages under the race detector, with fewer stories and smaller sizes; and the stories of mended faults.
+# .ci/install lists the programs that it needs. `make test-all STAGES="race fuzz"` runs only those stages.
 test-all:
 	@.ci/stages $(STAGES)
 
 test-plain:
-	$(call go-test) $(PLAIN)
+	$(call go-test,$(ROCKSDB)) -timeout 120m -p $(JOBS) -parallel $(JOBS) $(PLAIN)
 	$(call go-test,poll_opt) ./netio
-
-test-others: test-race test-invariants test-backends test-storage test-limits test-arm64 test-fuzz
 
 # Left to itself, each process with the race detector sleeps for a second before it ends. Whole clusters run by themselves:
 # beside another package they stall for longer than their election timeout, and lose leaders that their tests rely on.
 test-race:
-	GORACE="atexit_sleep_ms=20 $$GORACE" $(call go-test) -short $(RACE)
-	$(call go-test) -short -race ./internal/clustertest
+	GORACE="atexit_sleep_ms=20 $$GORACE" $(call go-test) -short -race $(filter-out %/clustertest,$(RACE))
+	$(if $(filter %/clustertest,$(RACE)),$(call go-test) -short -race ./internal/clustertest)
 	$(call go-test,poll_opt) -short -race -gcflags=github.com/panjf2000/gnet/...=-d=checkptr=0 ./netio
 
-# The stories of engine/merging alone take half an hour of CPU with the walks.
 test-invariants:
-	$(call go-test,invariants) -timeout 60m $(INVARIANTS)
+	$(call go-test,invariants) -timeout 60m -p $(JOBS) $(INVARIANTS)
 
+# The last run is of a server that loads the system's LMDB.
 test-backends:
 	failed=0; for binding in $(LMDB_BINDINGS); do \
-		echo "the binding $$binding:"; GO="$(GO)" .ci/go-test -tags $$binding ./persist/backend/lmdb ./internal/liblmdb || failed=1; \
-	done; $(call go-test,$(ROCKSDB)) ./persist/backend/rocksdb && exit $$failed
-
-# The second run is of a server that loads the system's LMDB.
-test-storage:
-	$(call go-test,$(ROCKSDB)) -timeout 90m ./internal/systemtest/storage
+		echo "the binding $$binding:"; GO="$(GO)" .ci/go-test -tags $$binding $(filter-out %/rocksdb,$(BACKENDS)) || failed=1; \
+	done; $(call go-test,$(ROCKSDB)) $(filter %/rocksdb,$(BACKENDS)) && exit $$failed
 	GO="$(GO)" .ci/go-test -tags lmdb_system -run '^(TestMissingLibraryLeavesTheDataAlone|TestKilledAtAnyMoment)$$' ./internal/systemtest/storage
-
-# The table of what a server may run out of, in each mode.
-test-limits:
-	$(call go-test,$(ROCKSDB)) -timeout 40m ./internal/systemtest/limits
 
 # The package, the image and the chart under real systemd, Docker and Kubernetes, in virtual machines. It needs root, and the programs
 # that .ci/guest installs. `make test-guest GUEST="-run Docker -keep /var/tmp/guest"` runs one guest, and keeps what was built for it.
@@ -160,9 +153,9 @@ test-arm64:
 	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -vet=asmdecl -exec qemu-aarch64 ./internal/vector
 	GOARCH=arm64 CGO_ENABLED=0 $(GO) test -short -exec qemu-aarch64 -run 'OnEveryProcessor|TestLog|TestTranscripts' ./engine/internal/commands/sketch
 
-# Each Fuzz function, briefly. `.ci/fuzz 2m` looks for longer.
+# Each Fuzz function. `.ci/fuzz 2m` looks for longer.
 test-fuzz:
-	GO="$(GO)" TAGS="$(LMDB_TAG)" .ci/fuzz 5s
+	GO="$(GO)" TAGS="$(LMDB_TAG)" .ci/fuzz 30s
 
 check: lint
 	@unformatted=$$(gofmt -l .); if [ -n "$$unformatted" ]; then echo "not gofmt-clean:"; echo "$$unformatted"; exit 1; fi
@@ -192,9 +185,12 @@ bench-disk: build
 stress: $(if $(STRESS_BINARY),,build)
 	cd internal/stress && $(GO) test -tags $(LMDB_TAG) -run '^TestStories$$' -timeout 0 -binary "$(abspath $(or $(STRESS_BINARY),$(BIN)))" $(STRESS)
 
-.PHONY: test-stress
-test-stress: STRESS += -witnesses -mended
-test-stress: stress
+# Without the profile, the compiler has all packages from the other stages.
+.PHONY: test-stress test-stories
+test-stress test-stories:
+	@$(MAKE) --no-print-directory stress PROFILE=off BIN=$(BIN)-stress STRESS='$(STORIES) $(STRESS)'
+test-stress: STORIES = -witnesses -mended -time 0 -shrink 0
+test-stories: STORIES = -time 30m
 
 FUZZTIME ?= 10m
 # Random commands against redis-server until FUZZTIME is over.

@@ -10,9 +10,13 @@ permissions:
   contents: read
 
 jobs:
-  all-tests:
+  tests:
+    strategy:
+      fail-fast: false
+      matrix:
+        script: [daily, explore]
     runs-on: ubuntu-latest
-    timeout-minutes: 240
+    timeout-minutes: 180
     # The scripts need root on Debian 12, and their tests make network namespaces and mount small disks.
     container:
       image: golang:1.27-bookworm
@@ -23,7 +27,7 @@ jobs:
           fetch-depth: 0 # the tests of upgrades build the last release from the history
           persist-credentials: false
       - uses: ./.github/actions/prepare
-      - run: .ci/daily
+      - run: .ci/${{ matrix.script }}
 
   vulnerabilities:
     runs-on: ubuntu-latest

@@ -68,8 +68,9 @@ var newerStreams = difftest.Family{Name: "newer streams", Forms: []string{
 // What was done to streams, done again on another server at a later time, gives the
 // same streams.
 func TestEffectsOfStreams(t *testing.T) {
+	first := testkit.Seed(t)
 	for seed := range episodes(60) {
-		seed += uint64(time.Now().UnixNano())
+		seed += first
 		steps, err := difftest.Steps(seed, []difftest.Family{difftest.Streams, newerStreams}, time.UnixMilli(epoch), 400)
 		if err != nil {
 			t.Fatal(err)

@@ -49,7 +49,7 @@ func commands(t *testing.T) int {
 // strict and every finding is in doubt.
 func TestAgreement(t *testing.T) {
 	report, err := Run(context.Background(), Config{
-		HyperKV: endpoint(t), Redis: endpoint(t), Seed: uint64(time.Now().UnixNano()),
+		HyperKV: endpoint(t), Redis: endpoint(t), Seed: testkit.Seed(t),
 		Commands: commands(t), Families: everything(), Logf: t.Logf,
 	})
 	if err != nil {
@@ -162,7 +162,7 @@ func TestHyperKV(t *testing.T) { fuzz(t, false) }
 func TestEvents(t *testing.T) { fuzz(t, true) }
 
 func fuzz(t *testing.T, events bool) {
-	cfg := Config{Seed: uint64(time.Now().UnixNano()), Duration: 6 * time.Second, Redis: endpoint(t), Events: events}
+	cfg := Config{Seed: testkit.Seed(t), Duration: 6 * time.Second, Redis: endpoint(t), Events: events}
 	fromEnvironment(t, "SEED", func(text string) (err error) {
 		cfg.Seed, err = strconv.ParseUint(text, 10, 64)
 		return err

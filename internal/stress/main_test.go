@@ -35,6 +35,7 @@ var (
 
 func TestMain(m *testing.M) {
 	if flag.Parse(); *binary != "" {
+		testkit.DownloadLastRelease()
 		if err := netns.Isolate(); err != nil {
 			log.Fatal("stories need root, ip and nft: ", err)
 		}
@@ -132,6 +133,9 @@ func (r *results) playDrawn(t *testing.T) {
 		})
 	}
 	for i := 0; *mended && i < len(mendedStories); i++ {
+		if !testkit.IsDue(i) {
+			continue
+		}
 		places <- struct{}{}
 		s := mustParse(t, mendedStories[i])
 		start(func() { r.play(t, s) })

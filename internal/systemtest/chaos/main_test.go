@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"log"
@@ -20,7 +21,7 @@ import (
 var (
 	runs        = flag.Int("runs", 4, "how many runs TestMixedFaults makes; -test.parallel says how many at once")
 	length      = flag.Duration("length", 8*time.Second, "for how long new faults begin in a run")
-	firstSeed   = flag.Uint64("seed", 0, "that of the first run, from which the others count up; 0 is any")
+	firstSeed   = flag.Uint64("seed", 0, "that of the first run, from which the others count up; 0 takes that of testkit.Seed")
 	pace        = flag.Duration("pace", 40*time.Millisecond, "the mean pause of a client between two requests")
 	onlyFaults  = flag.String("faults", "", "a regular expression for the names of the faults to choose from")
 	server      = flag.String("server", "", "the hyperkv to test, instead of one built from this tree")
@@ -40,11 +41,15 @@ func TestMain(m *testing.M) {
 			log.Fatal(err)
 		}
 	}
+	testkit.DownloadLastRelease()
 	if err := netns.Isolate("-server", *server); err != nil {
 		fmt.Println("no namespaces, so nodes run on loopback, without partitions:", err)
 	}
 	m.Run()
 }
+
+// seedOf is the seed of a test's first run.
+func seedOf(t *testing.T) uint64 { return cmp.Or(*firstSeed, testkit.Seed(t)%1e9) }
 
 // serverPath is the hyperkv under test.
 func serverPath(t testing.TB) string {

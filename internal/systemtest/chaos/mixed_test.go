@@ -3,7 +3,6 @@
 package chaos
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"regexp"
@@ -18,7 +17,7 @@ import (
 
 func TestMixedFaults(t *testing.T) {
 	t.Parallel()
-	first := cmp.Or(*firstSeed, rand.Uint64N(1e9))
+	first := seedOf(t)
 	for seed := first; seed < first+uint64(*runs); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()

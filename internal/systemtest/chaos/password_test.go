@@ -3,8 +3,6 @@
 package chaos
 
 import (
-	"cmp"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -17,7 +15,7 @@ func TestOldPasswordIsRefusedAfterRotation(t *testing.T) {
 	t.Parallel()
 	s := releasedSetup(t)
 	s.flags = []string{"--cluster-password", "old"}
-	r := startRun(t, s, cmp.Or(*firstSeed, rand.Uint64N(1e9)))
+	r := startRun(t, s, seedOf(t))
 	roll := func(n *node, flags ...string) {
 		n.words = append(n.words, flags...) // later flags win
 		r.roll(n, serverPath(t), topology.Level)

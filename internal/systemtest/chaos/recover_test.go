@@ -3,7 +3,6 @@
 package chaos
 
 import (
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,10 +28,7 @@ func (c *cluster) recoverAt(survivor *node, lost ...*node) {
 // a survivor is killed at some step of it.
 func TestRecoveryKilledAtAnyStep(t *testing.T) {
 	t.Parallel()
-	seed := *firstSeed
-	if seed == 0 {
-		seed = rand.Uint64N(1 << 32)
-	}
+	seed := seedOf(t)
 	t.Log("seed", seed)
 	size := 3 + 2*int(seed%2)
 	r := startRun(t, setup{nodes: size, replicas: size, fsync: "everysec"}, seed)

@@ -28,10 +28,7 @@ func TestSites(t *testing.T) {
 	needPartitions(t)
 	for run := range uint64(*siteRuns) {
 		for _, nodes := range [][]int{{1, 1, 1}, {3, 3, 3}} {
-			seed := *firstSeed + run
-			if *firstSeed == 0 {
-				seed = rand.Uint64N(1 << 32)
-			}
+			seed := seedOf(t) + run
 			t.Run(fmt.Sprintf("nodes=%d,seed=%d", nodes[0], seed), func(t *testing.T) {
 				w := startSites(t, nodes)
 				w.awaitAgreement()

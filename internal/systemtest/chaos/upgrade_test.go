@@ -3,9 +3,7 @@
 package chaos
 
 import (
-	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -68,7 +66,7 @@ func (c *cluster) expectLevel(level int) {
 func TestRollingUpgradeAndBackUnderWrites(t *testing.T) {
 	t.Parallel()
 	s := releasedSetup(t)
-	r := startRun(t, s, cmp.Or(*firstSeed, rand.Uint64N(1e9)))
+	r := startRun(t, s, seedOf(t))
 	rollAll := func(program string, level int) {
 		nodes := r.others()
 		r.rand.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })

@@ -96,8 +96,11 @@ func (c *cell) restart() {
 
 func forEachPolicy(t *testing.T, columns []column, row func(t *testing.T, c *cell, flags ...string)) {
 	for _, column := range columns {
-		for policy, shards := range map[string]int{"everysec": 64, "always": 2, "no": 4} {
-			t.Run(fmt.Sprint(column, "/", policy), func(t *testing.T) { row(t, newCell(t, column, shards), "--aof-fsync-policy", policy) })
+		for i, policy := range []string{"everysec", "always", "no"} {
+			t.Run(fmt.Sprint(column, "/", policy), func(t *testing.T) {
+				testkit.Rotate(t)
+				row(t, newCell(t, column, []int{64, 2, 4}[i]), "--aof-fsync-policy", policy)
+			})
 		}
 	}
 }
@@ -257,11 +260,13 @@ func (c *cell) leadsNothing() {
 // The volumes are equal, so all fill at once.
 func TestDataFillsTheDisksOfACluster(t *testing.T) {
 	const diskBytes = 96 * mib
-	for name, flags := range map[string][]string{
-		"everysec": nil, "always": {"--aof-fsync-policy", "always"}, "lmdb": {"--storage-backend", "lmdb"}, "rocksdb": {"--storage-backend", "rocksdb"},
+	for _, flags := range [][]string{
+		{"--aof-fsync-policy", "everysec"}, {"--aof-fsync-policy", "always"}, {"--storage-backend", "lmdb"}, {"--storage-backend", "rocksdb"},
 	} {
+		name := flags[1]
 		t.Run(name, func(t *testing.T) {
-			if len(flags) > 0 && flags[0] == "--storage-backend" {
+			testkit.Rotate(t)
+			if flags[0] == "--storage-backend" {
 				needBackend(t, name)
 			}
 			cluster := testkit.NewCluster(t, 3, append(flags, "--cluster-election-timeout", "2000")...)
@@ -332,6 +337,7 @@ func TestLittleDataFitsOnANearlyFullVolume(t *testing.T) {
 func TestAOFStaysSmall(t *testing.T) {
 	for _, shards := range []int{2, 16, 64, 256} {
 		t.Run(fmt.Sprint(shards), func(t *testing.T) {
+			testkit.Rotate(t)
 			c := newCell(t, inMemory, shards)
 			c.dir = filepath.Join(systemtest.SmallDisk(t, "256m"), "data")
 			c.start()

@@ -41,6 +41,7 @@ func TestFastSenderOfNewKeys(t *testing.T) {
 	for _, column := range []column{asReplica, asNode, asSite} {
 		for _, storage := range []string{"memory", "lmdb"} {
 			t.Run(string(column)+"/"+storage, func(t *testing.T) {
+				testkit.Rotate(t)
 				c := newCell(t, column, 4)
 				needBackend(t, storage)
 				c.start(append(smallCache, "--storage-backend", storage, "--replica-ignore-maxmemory=false")...)

@@ -53,7 +53,10 @@ type cell struct {
 func forEachCell(t *testing.T, row func(*testing.T, *cell)) {
 	for _, column := range []column{inMemory, onRocksDB, onLMDB, asReplica, asNode, asSite} {
 		for _, shards := range []int{2, 64} {
-			t.Run(fmt.Sprint(column, "/", shards), func(t *testing.T) { row(t, newCell(t, column, shards)) })
+			t.Run(fmt.Sprint(column, "/", shards), func(t *testing.T) {
+				testkit.Rotate(t)
+				row(t, newCell(t, column, shards))
+			})
 		}
 	}
 }

@@ -166,6 +166,7 @@ func TestPipCompilesServer(t *testing.T) {
 	t.Parallel()
 	f := func(name string, install func(t *testing.T, v venv)) {
 		t.Run(name, func(t *testing.T) {
+			testkit.Rotate(t)
 			t.Parallel()
 			current(t) // which fills the build cache
 			v := newVenv(t)

@@ -28,7 +28,7 @@ func TestReplication(t *testing.T) {
 			testkit.Eventually(t, "the link is up", func() bool { return replica.info(t, "master_link_status") == "up" })
 			// FLUSHALL ends a snapshot of Redis, so that there may have been several.
 			before := primary.number(t, "sync_full")
-			r := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 1))
+			r := rand.New(rand.NewPCG(testkit.Seed(t), 1))
 			rounds, written := 3, int64(0)
 			if long() {
 				rounds = 40

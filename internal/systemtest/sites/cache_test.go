@@ -137,6 +137,7 @@ func TestCacheStaysFullDuringACut(t *testing.T) {
 		{name: "backend", write: "SET K V; DEL K", flags: []string{"--storage-backend", "lmdb", "--storage-when-full", "evict"}, during: 100, after: 100},
 	} {
 		t.Run(row.name, func(t *testing.T) {
+			testkit.Rotate(t)
 			all := newSites(t, 2)
 			// Nor does site 1 leave site 2 behind, which would give it an easier time.
 			flags := []string{"--eviction-policy", "allkeys-lru", "--peer-max-lag", "0"}

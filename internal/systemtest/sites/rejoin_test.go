@@ -119,6 +119,7 @@ func TestNodeIsReadyWithItsCopy(t *testing.T) {
 		server.fill(volume, 20_000)
 		agree(server)
 		c.Start(t, 0, c.asSite()...)
+		testkit.Eventually(t, "the admin port, which opens after the clients' port", func() bool { return strings.Contains(c.Nodes[0].Log(), "http://") })
 		awaitReady(t, readyz)
 		testkit.Expect(t, c.client(0), fmt.Sprint("(integer) ", 20_000*(i+1)), "DBSIZE")
 		c.agree()

@@ -92,6 +92,7 @@ func TestDiskCacheNeverRefuses(t *testing.T) {
 	f := func(row, command string, valueBytes int, flags ...string) {
 		t.Run(row, func(t *testing.T) {
 			eachReal(t, func(t *testing.T, name string) {
+				testkit.Rotate(t)
 				dir := quickDir(t)
 				p := launchCache(t, name, dir, append([]string{"--storage-max-disk", strconv.Itoa(limit), "--max-memory", "8mb"}, flags...)...)
 				keyBytes := strings.Count(command, "@")*valueBytes + 80
@@ -126,6 +127,7 @@ func TestKeysThatFillTheMemoryAreEvicted(t *testing.T) {
 	const limit = 4 << 20
 	f := func(row, command string, keyBytes int) {
 		t.Run(row, func(t *testing.T) {
+			testkit.Rotate(t)
 			p := launchCache(t, anyReal(t), quickDir(t), "--max-memory", strconv.Itoa(limit))
 			count := 10 * limit / keyBytes
 			p.write(command, count, 100, ascending)

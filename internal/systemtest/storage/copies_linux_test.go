@@ -34,6 +34,7 @@ func TestLargeValueIsInMemoryOnce(t *testing.T) {
 	} {
 		t.Run(v.name, func(t *testing.T) {
 			eachReal(t, func(t *testing.T, name string) {
+				testkit.Rotate(t)
 				p := launch(t, name, t.TempDir(), "--max-memory", fmt.Sprint(limit), "--worker-threads", "1")
 				peak := watchProcess(t, p.Process)
 				during := func(when string, f func()) {

@@ -41,6 +41,7 @@ func TestQueueLargerThanMemory(t *testing.T) {
 	for _, q := range queues {
 		t.Run(q.name, func(t *testing.T) {
 			eachReal(t, func(t *testing.T, name string) {
+				testkit.Rotate(t)
 				during := func(p process, when string, f func()) {
 					t.Helper()
 					began, peak := time.Now(), watchProcess(t, p.Process)

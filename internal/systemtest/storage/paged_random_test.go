@@ -258,7 +258,7 @@ func TestPagedValuesBehaveAsInMemory(t *testing.T) {
 	testkit.Slow(t)
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprint(shards, " shards"), func(t *testing.T) {
-			seed, dir := rand.Uint64(), quickDir(t)
+			seed, dir := testkit.Seed(t), quickDir(t)
 			t.Log("seed", seed)
 			disk, name := pretend()
 			settings := []string{"data_dir=" + dir, "appendonly=no", fmt.Sprint("max_memory=", pagedTrialLimit), fmt.Sprint("worker_threads=", shards)}

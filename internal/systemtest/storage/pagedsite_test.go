@@ -131,7 +131,7 @@ func (g *pagedSites) command(r *rand.Rand) []string {
 func TestSitesAgreeOnPagedValues(t *testing.T) {
 	t.Parallel()
 	testkit.Slow(t)
-	seed := rand.Uint64()
+	seed := testkit.Seed(t)
 	t.Log("seed", seed)
 	g, r := startPagedSites(t), rand.New(rand.NewPCG(seed, 0))
 	for round, end := 0, time.Now().Add(*length); round < 6 || time.Now().Before(end); round++ {

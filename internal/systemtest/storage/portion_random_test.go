@@ -147,7 +147,7 @@ func TestPagedKeyedValuesBehaveAsInMemory(t *testing.T) {
 	testkit.Slow(t)
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprint(shards, " shards"), func(t *testing.T) {
-			seed, dir := rand.Uint64(), quickDir(t)
+			seed, dir := testkit.Seed(t), quickDir(t)
 			t.Log("seed", seed)
 			disk, name := pretend()
 			r := &keyedTrial{pagedTrial{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, disk: disk, plain: start(t, "memory", "appendonly=no")}}

@@ -143,6 +143,7 @@ func TestReplayStaysWithinLimit(t *testing.T) {
 		{"a site", "lmdb", "RPUSH $ @", "RPUSH $ last;INCR count", 3, 3, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			testkit.Rotate(t)
 			settings := map[string]string{"data_dir": quickDir(t), "storage_checkpoint_interval": "3600", "worker_threads": strconv.Itoa(c.shards)}
 			if c.backend == "rocksdb" {
 				needRocksDB(t)
@@ -328,6 +329,7 @@ func TestRestoreAndFullSyncStayWithinLimit(t *testing.T) {
 	p.eachLarge("RPUSH $ last")
 	digest := p.ask("DEBUG DIGEST")
 	eachReal(t, func(t *testing.T, name string) {
+		testkit.Rotate(t)
 		replica := start(t, name, "data_dir="+quickDir(t), withinSmallLimit)
 		peak := watchData(replica.server)
 		replica.do("REPLICAOF " + strings.Replace(p.Addr, ":", " ", 1))
@@ -338,6 +340,7 @@ func TestRestoreAndFullSyncStayWithinLimit(t *testing.T) {
 	p.Kill()
 	backUp(t, dir, backup)
 	eachReal(t, func(t *testing.T, name string) {
+		testkit.Rotate(t)
 		restored := quickDir(t)
 		restoreSays(t, backup, restored, false, true, "")
 		startWithinLimit(t, name, "data_dir="+restored).expect("DEBUG DIGEST", digest)

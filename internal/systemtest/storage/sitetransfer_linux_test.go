@@ -84,6 +84,7 @@ func TestSiteTransferStaysWithinLimit(t *testing.T) {
 		{"64 shards", "lmdb", "SET $ @", 64_000, 64_000, 16_000, [2]int{64, 64}, 256},
 	} {
 		t.Run(row.name+"/"+row.backend, func(t *testing.T) {
+			testkit.Rotate(t)
 			if row.backend == "rocksdb" {
 				needRocksDB(t)
 			} else {
