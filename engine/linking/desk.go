@@ -149,9 +149,10 @@ func (d *Desk) keep() {
 			return
 		}
 		backlog, configured := int(d.site.engine.Params.Int("site_backlog")), d.site.peers.configured()
-		var reissues bool
+		level, reissues := d.site.level(), false
 		_ = d.do(func(b *merging.Book) {
 			b.SetPeers(configured)
+			b.SetOwnLevel(level)
 			d.site.peers.shareLevels(b, configured)
 			if b.Tick(backlog); ticks%advanceTicks == 0 {
 				b.Advance(peers)

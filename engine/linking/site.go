@@ -30,6 +30,8 @@ type Site struct {
 	listeners []net.Listener
 	peers     peers
 	transfers transfers
+	// level is Options.Level.
+	level func() int
 	// isNode says that the server is a node of a cluster. hasStarted says that a desk has left the stage starting, and
 	// wasReady that Ready has returned nil, as it does on a node that leads nothing.
 	isNode               bool
@@ -78,7 +80,8 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	if o.Level == nil {
 		o.Level = func() int { return topology.Level }
 	}
-	s.links.Beat = func() []byte { return s.peers.beat(o.Level()) }
+	s.level = o.Level
+	s.links.Beat = func() []byte { return s.peers.beat(s.level()) }
 	if s.links.PreviousPassword = p.String("site_password_previous"); s.links.PreviousPassword != "" {
 		s.log.Warn("site_password_previous is accepted too: remove it once all sites have the new site_password")
 	}

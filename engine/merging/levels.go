@@ -61,6 +61,8 @@ type levels struct {
 	// isHeard says that a level was named to this Book, and not only loaded.
 	isHeard [math.MaxUint8 + 1]bool
 	peers   []int
+	// seemsOlder says that this site is a cluster which cannot rise to dotsLevel, so the others take it for an older site.
+	seemsOlder bool
 	// Invariant: a partition that a gate withholds is withheld by the higher gates too.
 	gates [gateCount]gate
 	// sketched are the partitions whose digests have types of lastGatedLevel. A site below dotsLevel sums some of those otherwise.
@@ -189,6 +191,9 @@ func (b *Book) SetPeers(sites []int) {
 		b.reviewLevels()
 	}
 }
+
+// SetOwnLevel says which level this site names to the others.
+func (b *Book) SetOwnLevel(level int) { b.levels.seemsOlder = level < dotsLevel }
 
 func (b *Book) reviewLevels() {
 	for level, g := range b.levels.each {

@@ -75,7 +75,7 @@ func (b *Book) followPeers(peers []Peer) {
 			b.relayed = append(b.relayed, uint8(peer.Site))
 		}
 	}
-	b.settles = len(b.present) == len(peers) && slices.ContainsFunc(b.present, b.isOlder)
+	b.settles = len(b.present) == len(peers) && (b.levels.seemsOlder && len(peers) > 0 || slices.ContainsFunc(b.present, b.isOlder))
 }
 
 // isOlder reports whether a site has named a feature level below dotsLevel.

@@ -27,6 +27,19 @@ func TestSiteBelowTheFloorIsRefused(t *testing.T) {
 	c.client(1).await(`"v"`, "GET", "k")
 }
 
+// Neither site may pack its dots while the level is held, so both have to settle them.
+func TestSitesCollectMetadataWhileALevelIsHeld(t *testing.T) {
+	c := newCluster(t)
+	c.found(c.asSite()...)
+	c.tool("set feature-level hold")
+	c.server.start()
+	c.server.fill("server", 200)
+	c.client(0).fill("cluster", 200)
+	c.client(0).await("OK", "SET", "last", "v")
+	c.server.await("(integer) 401", "DBSIZE")
+	c.agree()
+}
+
 // testdata/withheld.zip has the directories of three sites that have run together: site 1 of 0.6.0, site 2 of 0.5.0 and site 3
 // of 0.4.0. Site 1 has withheld a document from site 3, and sketches and suggestions from both. It is never written anew.
 func TestStoredSitesGetWhatWasWithheld(t *testing.T) {
