@@ -42,7 +42,9 @@ type saver struct {
 	// exchanging says that the dataset is being replaced, so that clients do nothing. Of run.
 	exchanging bool
 	// taking is the request whose snapshot is being taken, or zero. Of run.
-	taking  wanted
+	taking wanted
+	// logged is what the log has taken during that snapshot. It is 0 where checkpoints shorten the log. Of run.
+	logged  int64
 	deleted deletions
 	rescue  rescue
 	repair  logRepair
@@ -61,6 +63,9 @@ type saver struct {
 	logDue     bool  // the log could not be switched on, and is to be
 	logSize    int64 // of the log, when the last snapshot was complete
 	tried      time.Time
+	// logDuring is what the log has taken while that snapshot was written. It counts as growth from logDuringDue on.
+	logDuring    int64
+	logDuringDue time.Time
 
 	wake    chan struct{}
 	ctx     context.Context
@@ -400,8 +405,19 @@ func (s *saver) due(now time.Time) (engine.SnapshotReason, bool) {
 // logHasGrown reports whether the log has reached the size for an automatic rewrite. It needs mu.
 func (s *saver) logHasGrown() bool {
 	j := s.d.journal.Load()
-	return j != nil && s.warrantsRewrite(j.Bytes()-s.logSize)
+	if j == nil {
+		return false
+	}
+	grown := j.Bytes() - s.logSize
+	if s.logDuring > 0 && time.Now().After(s.logDuringDue) {
+		grown += s.logDuring
+	}
+	return s.warrantsRewrite(grown)
 }
+
+// restsPerSnapshot is for how many times a snapshot's duration the writes during that snapshot do not count as growth. If they counted
+// at once, a busy server would take one snapshot after the other. If they never did, the log of a burst would stay on an idle server.
+const restsPerSnapshot = 4
 
 // warrantsRewrite reports whether a log that has grown by so many bytes is rewritten automatically. It needs mu.
 func (s *saver) warrantsRewrite(grown int64) bool {
@@ -507,6 +523,7 @@ func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool)
 		if j := s.d.journal.Load(); j != nil {
 			s.logSize = j.Bytes()
 		}
+		s.logDuring, s.logDuringDue = s.logged, time.Now().Add(restsPerSnapshot*took)
 	}
 	s.mu.Unlock()
 	switch {
@@ -618,8 +635,10 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 			return m, 0, errors.Join(err, w.Abort())
 		}
 	}
-	if j != nil {
+	var logBytes int64
+	if s.logged = 0; j != nil {
 		j.Rotate()
+		logBytes = j.Bytes()
 	}
 	var created, datasetBytes int64
 	var mark any
@@ -669,6 +688,9 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	s.deleted.snapshot = &m
 	d.budget.noteSnapshot(m.Bytes, datasetBytes)
 	d.budget.writer.Store(nil) // from here on the budget keeps room for the next snapshot
+	if j != nil && !d.checkpointed() {
+		s.logged = j.Bytes() - logBytes
+	}
 	if role != replacesLog {
 		s.tidy(store, j)
 	}

@@ -31,6 +31,21 @@ func TestSnapshotInterval(t *testing.T) {
 	}
 }
 
+// The log of a burst does not stay on an idle server because the burst fell into a snapshot.
+func TestWritesDuringASnapshotBeginTheNext(t *testing.T) {
+	testkit.MayTrace(t)
+	dir := t.TempDir()
+	s := systemtest.StartDurable(t, dir, "everysec", 2, "--auto-aof-rewrite-min-size", "1mb")
+	c := testkit.Connect(t, s)
+	systemtest.WriteRound(t, c, 100, "a")
+	held, release := testkit.Hold(t, s.PID, "fdatasync", filepath.Join(dir, "snapshots", "snapshot-000001-0000.hks"))
+	testkit.Must(t, c, "BGSAVE")
+	testkit.Eventually(t, "the snapshot is held", held)
+	testkit.Must(t, c, "SET", "burst", strings.Repeat("x", 2<<20))
+	release()
+	testkit.Eventually(t, "a rewrite", func() bool { return systemtest.Info(t, c, "aof_rewrites") == "1" })
+}
+
 // While one client waits for SAVE, others go on, and what they write then is not in the
 // snapshot but in the log.
 func TestSaveStopsNobody(t *testing.T) {
