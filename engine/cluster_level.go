@@ -9,6 +9,7 @@ import (
 
 	"hyperkv/internal/topology"
 	"hyperkv/resp"
+	"hyperkv/shard"
 )
 
 // Above topology.LevelFloor, a cluster stays at its feature level until a command needs a higher one,
@@ -16,9 +17,9 @@ import (
 //
 //  1. The command is refused before it runs if the level cannot rise: a node does not know it, an operator holds it, or the meta
 //     group has no leader. EXEC is refused as a whole.
-//  2. Otherwise the command runs, and calls RaiseLevel behind its last check, so a command that fails raises nothing. A command
-//     on keys keeps its turns and its event loop for that one commit. For a command that Shares, the cluster raises the level
-//     once the command has succeeded on the Scratch.
+//  2. Otherwise the level is raised. A command on keys does that just before its handler (raisingLevel), and keeps its turns and its
+//     event loop for that one commit. For a command that Shares, the cluster raises the level once the command has succeeded on
+//     the Scratch.
 
 const (
 	// raisePatience bounds a raise. raisePoll is how often a raise looks at cards that lag.
@@ -92,6 +93,20 @@ func (e *Engine) LevelOf(c *Command, args [][]byte) int {
 // AtLevel is the Command.Level of a command that needs a level whatever its arguments are.
 func AtLevel(level int) func(*Engine, [][]byte) int {
 	return func(*Engine, [][]byte) int { return level }
+}
+
+// raisingLevel puts step 2 before a handler. Only a client's command raises the level: a log was admitted when it was written.
+func raisingLevel(command *Command, run func(*shard.Call) error) func(*shard.Call) error {
+	return func(c *shard.Call) error {
+		if c.Client != nil {
+			if s, ok := c.Client.Session.(*Session); ok && s.engine.cluster != nil {
+				if err := s.engine.RaiseLevel(context.Background(), command.Level(s.engine, c.Args)); err != nil {
+					return err
+				}
+			}
+		}
+		return run(c)
+	}
 }
 
 // needsRaise reports whether the cluster is below a level that it may rise to. If it may not, the error is the refusal.

@@ -89,6 +89,9 @@ func (t *Table) add(family *Family, c, parent *Command) error {
 	if c.Check != nil {
 		c.Flags |= checksArgs
 	}
+	if c.Level != nil && c.Run != nil && c.Shares == nil {
+		c.Run = raisingLevel(c, c.Run)
+	}
 	c.grownKey, c.storesFromKeys = grownKeyOf(c), storesFromKeys(c)
 	c.overwrites = !c.Is(Shallow) && slices.ContainsFunc(c.Keys, KeySpec.isOverwritten)
 	if len(c.Keys) == 1 && c.Find == nil && c.Run != nil {

@@ -1,7 +1,5 @@
 package topology
 
-import ()
-
 // SlotCount is how many slots a group with keys has.
 func (t *Topology) SlotCount(group int) (count int) {
 	for _, r := range t.SlotsOf(group) {

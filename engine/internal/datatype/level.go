@@ -1,7 +1,6 @@
 package datatype
 
 import (
-	"context"
 	"slices"
 
 	"hyperkv/engine"
@@ -18,8 +17,8 @@ import (
 //  2. a Builder, for RESTORE,
 //  3. a change from another site, which the site sends again later.
 //
-// Commands declare the level, so that the engine can refuse them before they run; see engine.Command.Level. All three ways
-// raise the level. Logs and snapshots are not asked about, because their values were admitted when they were written.
+// Commands declare the level, so that the engine refuses them or raises the level; see engine.Command.Level. A site's change
+// raises the level too. Logs and snapshots are not asked about, because their values were admitted when they were written.
 
 const firstLevel = topology.LevelFirst
 
@@ -29,23 +28,17 @@ type levelGate interface {
 	LevelRefusal(level int) error
 }
 
-// admit raises the cluster's level for a session that is about to write a value of the type, or returns the refusal of the
-// cluster or the site.
+// admit returns the refusal of a site to a session that is about to write a value of the type.
 func (t *Type) admit(c *shard.Call) error {
-	if t.Level == firstLevel || c.Client == nil || c.Client.Session == nil {
+	if t.Level == firstLevel || c.Client == nil || c.Client.Session == nil || !c.Set().Scribed() {
 		return nil
 	}
-	if c.Set().Scribed() {
-		for _, s := range c.Shards() {
-			if gate, ok := s.Scribe().(levelGate); ok {
-				if err := gate.LevelRefusal(t.Level); err != nil {
-					return err
-				}
+	for _, s := range c.Shards() {
+		if gate, ok := s.Scribe().(levelGate); ok {
+			if err := gate.LevelRefusal(t.Level); err != nil {
+				return err
 			}
 		}
-	}
-	if session, ok := c.Client.Session.(*engine.Session); ok {
-		return session.Engine().RaiseLevel(context.Background(), t.Level)
 	}
 	return nil
 }

@@ -129,6 +129,16 @@ func TestMixedVersionsKeepTheEpoch(t *testing.T) {
 	c.expectLevel(topology.LevelFloor)
 }
 
+func TestCommandThatTheReleaseLacksRaisesTheLevel(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, setup{nodes: 1, replicas: 1, fsync: "everysec"})
+	n := c.members[0]
+	c.await("a write", func() bool { return c.tell(n, "RPUSH", "list", "a", "b") == nil })
+	c.expectLevel(topology.LevelFloor)
+	testkit.Must(t, n.dial(), "LSPLICE", "list", "1", "0", "between")
+	c.expectLevel(topology.LevelDots)
+}
+
 // The first write that the last release would misread ends the time in which a node can go back.
 func TestReleaseDoesNotStartAboveTheFloor(t *testing.T) {
 	t.Parallel()
