@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"hyperkv/cluster/group"
+	"hyperkv/internal/testkit"
 )
 
 var (
@@ -34,6 +35,7 @@ func tellStories(t *testing.T, n, faults int) {
 	}
 	for seed := range n {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			testkit.Rotate(t)
 			s := setup{voters: 3 + seed%2*2, spares: 1, lax: seed%4 >= 2, snapshotBytes: []int64{500, 5000, 1 << 30}[seed%3]}
 			simulate(t, s, func(w *world) {
 				(&story{world: w, chance: rand.New(rand.NewPCG(uint64(seed), 0)), lasting: seed%5 >= 2}).tell(faults)

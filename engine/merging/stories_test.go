@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"hyperkv/internal/testkit"
 )
 
 var (
@@ -20,17 +22,27 @@ func eachStory(t *testing.T, keys []string, tell func(w *world)) {
 	if testing.Short() {
 		count /= 20
 	}
-	for seed := *firstStory; seed < *firstStory+count; seed++ {
+	for _, seed := range dueSeeds(count) {
 		tellStory(t, seed, keys, tell)
 	}
 	t.Run("caches", func(t *testing.T) {
-		for seed := *firstStory; seed < *firstStory+count/2; seed++ {
+		for _, seed := range dueSeeds(count / 2) {
 			tellStory(t, seed, keys, func(w *world) {
 				w.makeCaches(pick(w, "allkeys-lru", "allkeys-lrm", "allkeys-lfu"))
 				tell(w)
 			})
 		}
 	})
+}
+
+// dueSeeds takes the seeds in threes, because their remainders choose the set-up. The few of -short run every day.
+func dueSeeds(count uint64) (seeds []uint64) {
+	for i := range count {
+		if testing.Short() || testkit.IsDue(int(i/3)) {
+			seeds = append(seeds, *firstStory+i)
+		}
+	}
+	return seeds
 }
 
 func tellStory(t *testing.T, seed uint64, keys []string, tell func(w *world)) {

@@ -21,7 +21,7 @@ var update = flag.Bool("update", false, "rewrite what transcripts expect from th
 
 const (
 	// replyPatience bounds the wait for a reply that the script expects.
-	replyPatience = 20 * time.Second
+	replyPatience = Patience
 
 	// waitingPatience is how long a client must be silent to count as waiting.
 	waitingPatience = 60 * time.Millisecond

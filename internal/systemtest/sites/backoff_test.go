@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"hyperkv/cluster/sitelink"
+	"hyperkv/internal/topology"
 )
 
 // The other site accepts each link, and then sends what cannot be merged. A busy machine only makes the pauses longer.
@@ -17,7 +18,7 @@ func TestLinkThatBreaksAgainBacksOff(t *testing.T) {
 	}
 	defer listener.Close()
 	linked := make(chan time.Time, 1000)
-	other := sitelink.Options{Site: 2, Beat: func() []byte { return nil }}
+	other := sitelink.Options{Site: 2, Beat: func() []byte { return []byte{0, topology.Level} }}
 	serve := func(raw net.Conn) {
 		conn, err := other.Admit(t.Context(), raw)
 		if err != nil {

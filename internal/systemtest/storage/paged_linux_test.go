@@ -16,15 +16,27 @@ import (
 
 var queueLimit = flag.Int("queue-limit", 64<<20, "max_memory of the servers whose queues are eight times as large")
 
-// longDigest is DEBUG DIGEST of a dataset that takes longer to read than a reply is awaited otherwise.
+// longPatience is for a step that reads a dataset of several times max_memory.
+const longPatience = 5 * testkit.Patience
+
+// readAll sends a command that reads the whole dataset, which takes longer than a reply is awaited otherwise.
+func (p process) readAll(command ...string) resp.Value {
+	p.t.Helper()
+	must(p.t, p.Send(command...))
+	reply, err := p.Receive(longPatience)
+	if err != nil || reply.Err() != nil {
+		p.t.Fatal(command, reply, err)
+	}
+	return reply
+}
+
 func (p process) longDigest() string {
 	p.t.Helper()
-	must(p.t, p.Send("DEBUG", "DIGEST"))
-	reply, err := p.Receive(5 * testkit.Patience)
-	if err != nil || len(reply.Text()) != 2*sha1.Size {
-		p.t.Fatal("DEBUG DIGEST: ", reply, err)
+	digest := p.readAll("DEBUG", "DIGEST").Text()
+	if len(digest) != 2*sha1.Size {
+		p.t.Fatal("DEBUG DIGEST: ", digest)
 	}
-	return reply.Text()
+	return digest
 }
 
 func (p process) expectLongDigest(want string) {
@@ -78,7 +90,9 @@ func TestQueueLargerThanMemory(t *testing.T) {
 				during(p, "sent to a replica", func() {
 					during(replica, "received by a replica", func() {
 						replica.do("REPLICAOF " + strings.Replace(p.Addr, ":", " ", 1))
-						replica.await("INFO replication", "master_link_status:up")
+						if !testkit.Poll(longPatience, func() bool { return strings.Contains(replica.ask("INFO replication"), "master_link_status:up") }) {
+							t.Fatal("the replica has no copy:", replica.ask("INFO replication"))
+						}
 						replica.expectLongDigest(digest)
 					})
 				})

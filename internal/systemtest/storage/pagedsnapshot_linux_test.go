@@ -26,6 +26,11 @@ func TestSnapshotKeepsNoCopiesOfPagedValuesInMemory(t *testing.T) {
 		s, model := start(t, name, "data_dir="+quickDir(t), "max_memory=48mb", "worker_threads=1"), start(t, "memory", "appendonly=no")
 		fields := allBytes / fieldBytes / keys
 		set := func(text string, fieldsEach int, servers ...inside) {
+			defer func() {
+				if t.Failed() {
+					t.Logf("%d hashes, %s fields: %s", keys, text, testkit.Must(t, s.dial(t), "INFO", "memory", "storage").Text())
+				}
+			}()
 			for _, s := range servers {
 				testkit.Load(t, s.Conn, keys*fieldsEach, func(i int) []string {
 					return []string{"HSET", fmt.Sprint(i % keys), fmt.Sprint(i / keys), text + element(i, fieldBytes)}

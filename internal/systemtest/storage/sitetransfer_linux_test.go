@@ -125,7 +125,9 @@ func TestSiteTransferStaysWithinLimit(t *testing.T) {
 						t.Errorf("the %s has exceeded 1.1 times max_memory", end)
 					}
 				}
-				receiver.expect("CRDT.DIGEST", sender.ask("CRDT.DIGEST"))
+				if got, want := receiver.readAll("CRDT.DIGEST").String(), sender.readAll("CRDT.DIGEST").String(); got != want {
+					t.Errorf("the digest of the %s receiver is %s, want %s", who, got, want)
+				}
 				if who == "new" {
 					receiver.flushCheckpoint()
 					receiver.Kill()
