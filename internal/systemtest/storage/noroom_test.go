@@ -252,7 +252,7 @@ func TestARewriteMakesRoom(t *testing.T) {
 	for _, damaged := range []bool{false, true} {
 		disk := systemtest.SmallDisk(t, "16m")
 		dir := disk + "/data"
-		p := launch(t, "memory", dir, "--worker-threads", "1")
+		p := launch(t, "memory", dir, "--worker-threads", "1", "--auto-aof-rewrite-percentage", "0")
 		testkit.Load(t, p.Conn, 100, func(i int) []string { return []string{"SET", strconv.Itoa(i), noise(i)} })
 		p.do("SAVE", "FLUSHALL", "SET key kept", "SAVE")
 		if p.Stop(); damaged {
@@ -282,7 +282,8 @@ func TestAnOverdueRewriteMakesRoom(t *testing.T) {
 			t.Parallel()
 			disk := systemtest.SmallDisk(t, "32m")
 			dir := disk + "/data"
-			p := launch(t, "memory", dir, "--worker-threads", "1")
+			// On so small a disk, the load could begin an early rewrite.
+			p := launch(t, "memory", dir, "--worker-threads", "1", "--auto-aof-rewrite-percentage", "0")
 			testkit.Load(t, p.Conn, 6<<20/noiseBytes, func(i int) []string { return []string{"SET", strconv.Itoa(i), noise(i)} })
 			p.do("SAVE", "FLUSHALL", "SET key kept", "SAVE")
 			if restart {
@@ -297,6 +298,7 @@ func TestAnOverdueRewriteMakesRoom(t *testing.T) {
 				}
 				testkit.Must(t, testkit.Connect(t, p.Server), "CONFIG", "SET", "auto-aof-rewrite-min-size", "1")
 			} else {
+				p.do("CONFIG SET auto-aof-rewrite-percentage 100")
 				takeAllRoom(t, disk)
 				for range 1000 { // more than the disk has
 					p.expect("SET filler "+strings.Repeat("v", noiseBytes), "OK")
