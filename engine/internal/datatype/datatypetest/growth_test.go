@@ -3,10 +3,12 @@ package datatypetest
 import (
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -190,9 +192,11 @@ func TestTenTimesTheMembersCostTenTimesTheWork(t *testing.T) {
 	if testkit.RaceEnabled { // the stage with invariants has the full size
 		few = 200
 	}
-	for way, prepare := range journeys {
-		for kind, commands := range growing {
+	for _, way := range slices.Sorted(maps.Keys(journeys)) {
+		for _, kind := range slices.Sorted(maps.Keys(growing)) {
+			prepare, commands := journeys[way], growing[kind]
 			t.Run(way+"/"+kind, func(t *testing.T) {
+				testkit.Rotate(t)
 				allocated := func(members int) (bytes uint64) {
 					t.Run(strconv.Itoa(members), func(t *testing.T) { // whose end stops its servers
 						travel := prepare(t, func(n *node) *node {
