@@ -104,7 +104,8 @@ func showsContents(command []string) bool {
 		return slices.ContainsFunc(command[min(from, len(command)):], func(arg string) bool { return strings.EqualFold(arg, word) })
 	}
 	name := strings.ToUpper(command[0])
-	return name == "ZADD" && has(2, "INCR") || (name == "XCLAIM" || name == "XAUTOCLAIM") && !has(6, "JUSTID")
+	compares := has(3, "IFEQ") || has(3, "IFNE") || has(3, "IFDEQ") || has(3, "IFDNE")
+	return name == "SET" && compares || name == "ZADD" && has(2, "INCR") || (name == "XCLAIM" || name == "XAUTOCLAIM") && !has(6, "JUSTID")
 }
 
 func both(a, b []string) (common []string) {
