@@ -6,6 +6,9 @@ import "testing"
 
 // mendedStories show faults that must not return. The flag -mended plays them.
 var mendedStories = []string{
+	// The AOF of a burst that fell into a slow snapshot stayed.
+	"seed=21693 setup=three-sites max_memory=320MiB persistence=save-on-stop shards=8 apps=bank,presence value=10B collections=few tags=hot " +
+		"when=in-snapshot events=old-volume@1:3-9,firewall@0:5-6 then=churn",
 	// A volume that was full at the start got no rewrite, however much was deleted.
 	"seed=795872 max_memory=192MiB shards=8 disk=tight apps=orders value=1MiB fill=400% events=kill@3:5-9,upgrade@3:7-12 then=refill",
 	// A snapshot held copies of all leaves in memory of the paged values.
