@@ -11,6 +11,7 @@ import (
 	"hyperkv/engine/internal/users"
 	"hyperkv/internal/config"
 	"hyperkv/internal/replace"
+	"hyperkv/internal/topology"
 	"hyperkv/resp"
 	"hyperkv/shard"
 )
@@ -43,6 +44,7 @@ func newAccounts(e *Engine) (*Accounts, error) {
 			commands[i].Categories |= users.CategoryNamed(category)
 		}
 		commands[i].ForbiddenBy = c.disownedCategories()
+		commands[i].IsNew = c.Since == "HyperKV "+topology.LevelRelease
 	}
 	a := &Accounts{
 		engine: e, catalogue: users.NewCatalogue(commands),

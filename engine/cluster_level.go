@@ -17,9 +17,10 @@ import (
 //
 //  1. The command is refused before it runs if the level cannot rise: a node does not know it, an operator holds it, or the meta
 //     group has no leader. EXEC is refused as a whole.
-//  2. Otherwise the level is raised. A command on keys does that just before its handler (raisingLevel), and keeps its turns and its
-//     event loop for that one commit. For a command that Shares, the cluster raises the level once the command has succeeded on
-//     the Scratch.
+//  2. Otherwise the level is raised. The command does that just before its handler (raisingLevel), and keeps its turns and its
+//     event loop for that one commit.
+//
+// A command that Shares has no Level. The entries that it changes say what it needs: see levelOf in package replicated.
 
 const (
 	// raisePatience bounds a raise. raisePoll is how often a raise looks at cards that lag.

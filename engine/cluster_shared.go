@@ -29,8 +29,6 @@ type SharedChange struct {
 	Commands [][][]byte
 	// Databases has the selected database of each command. Nil stands for database 0.
 	Databases []int
-	// Level is the feature level that the commands need, unless they fail.
-	Level int
 	// RanAhead reports whether the commands have changed their node already.
 	RanAhead bool
 	// FromPrimary reports whether the commands are those of a server whose data the cluster takes in.
@@ -85,7 +83,7 @@ func (cs *clusterSession) handToCluster(c *Command, args [][]byte) {
 	s, l := cs.session, cs.session.loop
 	s.show(c, args)
 	s.info.commands.Add(1)
-	change, began := &SharedChange{Commands: [][][]byte{cloneArgs(args)}, Level: cs.engine.LevelOf(c, args)}, clock.TakeStamp()
+	change, began := &SharedChange{Commands: [][][]byte{cloneArgs(args)}}, clock.TakeStamp()
 	change.Databases, change.account, change.share = []int{s.db}, s.Account(), ScriptShare(s)
 	wait := &pending{session: s}
 	var failure error
@@ -157,7 +155,6 @@ func (cs *clusterSession) noteAhead(c *Command, args [][]byte, reply []byte) {
 	a := cs.ahead
 	a.change.Databases, a.change.account = append(a.change.Databases, cs.session.db), cs.session.Account()
 	a.change.share = ScriptShare(cs.session)
-	a.change.Level = max(a.change.Level, cs.engine.LevelOf(c, args))
 	a.change.Commands, a.replies = append(a.change.Commands, cloneArgs(c.sharedPart(args))), append(a.replies, bytes.Clone(reply))
 }
 

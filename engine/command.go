@@ -144,7 +144,7 @@ type Command struct {
 	// SharedPart, if set, returns the command without the arguments that concern only its node.
 	SharedPart func(args [][]byte) [][]byte
 	// Level, if set, returns the feature level that a cluster needs before the command runs with these arguments, because older
-	// nodes would misread what the command stores or shares: see cluster_level.go.
+	// nodes would misread what the command stores: see cluster_level.go.
 	Level func(e *Engine, args [][]byte) int
 	// Redact, if set, returns the arguments as MONITOR and the slow log may show
 	// them; it must not change args.

@@ -147,13 +147,13 @@ func (s *sharing) commit(request []waitingChange) {
 		return
 	}
 	id, idKey := []byte(rand.Text()), kindRequest+url.PathEscape(s.files.identity.Node)
-	proposed, setsSettings, tooNew := false, false, -1
+	proposed, setsSettings, level := false, false, 0
 	err := s.Change(s.ctx, func(t *topology.Topology) error {
 		if bytes.Equal(t.Shared[idKey], id) {
 			return nil
 		}
 		changes, err := s.try(request, t.Shared)
-		if tooNew = slices.IndexFunc(request, func(c waitingChange) bool { return c.Level > t.Level && c.succeeded() }); tooNew >= 0 && len(changes) > 0 {
+		if level = s.levelOf(changes); level > max(t.Level, topology.LevelFloor) {
 			return errTooNew
 		}
 		if len(changes) > 0 {
@@ -167,12 +167,16 @@ func (s *sharing) commit(request []waitingChange) {
 	})
 	switch {
 	case errors.Is(err, errTooNew): // under the newest topology, which does not have the ID
-		if err := s.engine.RaiseLevel(s.ctx, request[tooNew].Level); err != nil {
-			s.finish(request[tooNew], err)
-			request = slices.Delete(request, tooNew, tooNew+1)
+		if len(request) > 1 { // so that only the change that needs the level can fail for it
+			for one := range slices.Chunk(request, 1) {
+				s.commit(one)
+			}
+			return
 		}
-		s.commit(request)
-		return
+		if err = s.engine.RaiseLevel(s.ctx, level); err == nil {
+			s.commit(request)
+			return
+		}
 	case err != nil && proposed:
 		s.log.Warn("a change of settings, users or libraries is not confirmed, and may or may not take effect", "err", err)
 	case err != nil:
@@ -185,11 +189,21 @@ func (s *sharing) commit(request []waitingChange) {
 	}
 }
 
-// errTooNew ends an attempt in which a command has succeeded that needs a higher feature level.
+// errTooNew ends an attempt whose changes need a higher feature level.
 var errTooNew = errors.New("the feature level has to rise first")
 
-func (c waitingChange) succeeded() bool {
-	return slices.ContainsFunc(c.Replies, func(reply []byte) bool { return !bytes.HasPrefix(reply, []byte("-")) })
+// levelOf is the feature level from which all nodes can read the changes of the scratch engine. An older node would keep
+// the earlier entry, and so the password or the permission that a change of a user takes away.
+func (s *sharing) levelOf(changes entries) int {
+	if len(changes) > 0 {
+		accounts := s.scratch.Engine().Accounts
+		for _, u := range accounts.All() {
+			if changes[kindUser+url.PathEscape(u.Name())] != nil && accounts.Rules().NamesNewCommand(u) {
+				return topology.Level
+			}
+		}
+	}
+	return topology.LevelFloor
 }
 
 func (s *sharing) finish(change waitingChange, err error) {

@@ -18,8 +18,9 @@ const (
 
 	// LevelDots has sites whose live values keep their dots, and whose fields have deadlines with dots of their own.
 	LevelDots = 7
-	// Level is the highest level that this version knows.
-	Level = LevelDots
+	// Level is the highest level that this version knows, and LevelRelease the first release that knows it.
+	Level        = LevelDots
+	LevelRelease = "0.7.0"
 )
 
 // The levels up to the floor on which stored data, or a message of the last release, depends.

@@ -32,3 +32,17 @@ func isAbsentName(name string) bool {
 	return slices.Contains(absentCommands, name) || slices.Contains(moduleCategories, name) ||
 		slices.ContainsFunc(modulePrefixes, func(prefix string) bool { return len(name) > len(prefix) && strings.HasPrefix(name, prefix) })
 }
+
+// NamesNewCommand reports whether the user has a rule that the last release refuses, since the name is unknown there.
+func (r Rules) NamesNewCommand(u *User) bool {
+	isNew := func(name string) bool {
+		at, found := r.Commands.find(name)
+		return found && r.Commands.commands[at].IsNew && !isAbsentName(name)
+	}
+	return slices.ContainsFunc(u.selectors, func(s *selector) bool {
+		return slices.ContainsFunc(s.rules, func(rule string) bool {
+			command, _, _ := strings.Cut(rule[1:], "|")
+			return isNew(rule[1:]) || isNew(command)
+		})
+	})
+}

@@ -29,6 +29,8 @@ type Command struct {
 	Categories CategorySet
 	// ForbiddenBy are further categories, whose rules forbid the command but never allow it.
 	ForbiddenBy CategorySet
+	// IsNew reports whether the last release lacks the command.
+	IsNew bool
 }
 
 // A Catalogue is all commands that rules can name. Commands are known by their places in it.

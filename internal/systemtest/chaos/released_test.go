@@ -12,7 +12,7 @@ import (
 )
 
 // What a cluster shares without rising above the floor, the last release has to read. So a new setting, or a new word of a setting,
-// fails here. CONFIG SET then needs a Level for it, and this test an exception.
+// fails here. levelOf in engine/replicated then has to name it, and this test needs an exception.
 func TestReleaseReadsTheSharedSettings(t *testing.T) {
 	t.Parallel()
 	old := startCluster(t, setup{nodes: 1, replicas: 1, fsync: "everysec", program: releasedPath(t)}).members[0].dial()

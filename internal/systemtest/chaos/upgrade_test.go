@@ -126,6 +126,10 @@ func TestMixedVersionsKeepTheEpoch(t *testing.T) {
 	if got := testkit.Ask(t, b.dial(), "LSPLICE", "list", "0", "0", "a"); !strings.Contains(got, refusal+old.name+" first") {
 		t.Errorf("a command that the old node lacks: %s", got)
 	}
+	testkit.Must(t, b.dial(), "ACL", "SETUSER", "app", "on", ">secret")
+	if got := testkit.Ask(t, b.dial(), "ACL", "SETUSER", "app", "off", "-lsplice"); !strings.Contains(got, refusal+old.name+" first") {
+		t.Errorf("a change of a user that the old node cannot read: %s", got)
+	}
 	c.expectLevel(topology.LevelFloor)
 }
 
