@@ -2,7 +2,6 @@ package monitoring
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"net/url"
 	"os"
@@ -12,48 +11,51 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"hyperkv/internal/testkit"
 )
 
-var withPrometheus = flag.Duration("prometheus", 0, "have a real Prometheus scrape servers under load for so long, and ask it all queries of the board")
-
-// go test ./deploy/monitoring -run Prometheus -prometheus 20s
 func TestPrometheusHasDataForEachPanel(t *testing.T) {
-	if *withPrometheus == 0 {
-		t.Skip("needs -prometheus")
-	}
 	fleet := startFleet(t)
 	api := startPrometheus(t, fleet)
 	var writers []*testkit.Conn
 	for _, w := range fleet[:len(fleet)-1] {
 		writers = append(writers, testkit.Connect(t, w.Server))
 	}
-	for i, end := 0, time.Now().Add(*withPrometheus); time.Now().Before(end); i++ {
+	queries, round, lacking := boardQueries(t), 0, ""
+	testkit.Eventually(t, testkit.Last(func() string { return lacking }), func() bool {
+		round++
 		for _, c := range writers {
-			key := "key:" + strconv.Itoa(i%1000)
+			key := "key:" + strconv.Itoa(round)
 			for _, command := range [][]string{{"SET", key, "value", "PX", "2000"}, {"GET", key}, {"GET", "none"}, {"LPUSH", key, "wrong type"}} {
 				testkit.Ask(t, c, command...)
 			}
 		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	for _, q := range boardQueries(t) {
-		var answer struct {
-			Data struct{ Result []struct{ Value [2]any } }
+		for ; len(queries) > 0; queries = queries[1:] {
+			if err := hasData(api, queries[0].expr); err != nil {
+				lacking = fmt.Sprintf("data for %s, %s: %v", queries[0].where, queries[0].expr, err)
+				return false
+			}
 		}
-		text, err := get(api + "query?query=" + url.QueryEscape(q.expr))
-		if err == nil {
-			err = json.Unmarshal([]byte(text), &answer)
-		}
-		if !slices.ContainsFunc(answer.Data.Result, func(r struct{ Value [2]any }) bool { return r.Value[1] != "NaN" }) {
-			t.Errorf("%s has no data (%v): %s\n%s", q.where, err, q.expr, text)
-		}
+		rules, err := get(api + "rules")
+		lacking = fmt.Sprintf("an evaluation of all alerts (%v): %s", err, rules)
+		return strings.Count(rules, `"health":"ok"`) == len(alerts(t))
+	})
+}
+
+// hasData returns an error unless Prometheus answers a query with a number.
+func hasData(api, query string) error {
+	var answer struct {
+		Data struct{ Result []struct{ Value [2]any } }
 	}
-	if rules, err := get(api + "rules"); strings.Count(rules, `"health":"ok"`) != len(alerts(t)) {
-		t.Errorf("not all alerts could be evaluated (%v): %s", err, rules)
+	text, err := get(api + "query?query=" + url.QueryEscape(query))
+	if err == nil {
+		err = json.Unmarshal([]byte(text), &answer)
 	}
+	if !slices.ContainsFunc(answer.Data.Result, func(r struct{ Value [2]any }) bool { return r.Value[1] != "NaN" }) {
+		return fmt.Errorf("the answer is %q (%v)", text, err)
+	}
+	return nil
 }
 
 // startPrometheus returns the address of its API.
