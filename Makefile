@@ -31,8 +31,9 @@ SERIAL := shard/object shard/crdt shard/ledger persist/snapshot \
 # All tests of these packages need processes, namespaces or other programs, so `make test` does not link them.
 SYSTEM := $(addprefix internal/systemtest/,chaos cluster guest limits migration packaging packaging/container process replication sites) \
 	deploy/monitoring examples python
-# These take longest, so they start first.
-LONG := $(addprefix hyperkv/internal/systemtest/,storage limits sites cluster chaos packaging)
+# These take longest, in full and in `make test`, so they start first.
+LONG       := $(addprefix hyperkv/internal/systemtest/,storage limits sites cluster chaos packaging)
+LONG_QUICK := $(addprefix hyperkv/,internal/systemtest/storage engine/merging)
 # These run once for each library of their backend.
 BACKENDS := hyperkv/persist/backend/lmdb hyperkv/internal/liblmdb hyperkv/persist/backend/rocksdb
 PACKAGES = $(shell $(GO) list -e ./...)
@@ -40,7 +41,7 @@ PACKAGES = $(shell $(GO) list -e ./...)
 JOBS = $$(($$(getconf _NPROCESSORS_ONLN) + 1))
 
 # The packages of the stages. QUICK is `make test`. In `make test-all`, each package runs in full in one of PLAIN, INVARIANTS and BACKENDS.
-QUICK      = $(filter-out $(SYSTEM:%=hyperkv/%) hyperkv/internal/clustertest,$(PACKAGES))
+QUICK      = $(LONG_QUICK) $(filter-out $(LONG_QUICK) $(SYSTEM:%=hyperkv/%) hyperkv/internal/clustertest,$(PACKAGES))
 INVARIANTS = $(filter hyperkv/shard% hyperkv/engine%,$(PACKAGES))
 PLAIN      = $(LONG) $(filter-out $(LONG) $(BACKENDS) $(INVARIANTS),$(PACKAGES))
 RACE       = $(shell .ci/due $(filter-out $(SERIAL:%=hyperkv/%) hyperkv/internal/systemtest%, \
@@ -90,8 +91,8 @@ go-test = GO="$(GO)" .ci/go-test -tags "$(strip $(LMDB_TAG) $(1))"
 
 # Each package's own tests, in their smaller sizes, and all transcripts, with nothing but Go and a C compiler: see testkit.Slow.
 test:
-	@HYPERKV_TEST_TIER=quick $(call go-test) -short -p $(JOBS) $(QUICK)
-	@HYPERKV_TEST_TIER=quick $(call go-test,poll_opt) -short ./netio
+	@export HYPERKV_TEST_TIER=quick; $(call go-test,poll_opt) -short ./netio & \
+		$(call go-test) -short -p $(JOBS) $(QUICK); status=$$?; wait $$! && exit $$status
 	@$(if $(LMDB),,echo "NOT TESTED: persist/backend/lmdb, internal/liblmdb, and the cases of internal/systemtest/storage that need lmdb")
 
 # Whole clusters in one process, under the race detector. They mostly wait for elections, so more run at once than there are cores.

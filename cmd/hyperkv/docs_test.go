@@ -75,6 +75,7 @@ var (
 
 // Every link between files of the repository leads somewhere, to a heading too.
 func TestLinks(t *testing.T) {
+	anchorsOf := map[string][]string{}
 	for _, page := range pages(t) {
 		for _, match := range linkPattern.FindAllStringSubmatch(codePattern.ReplaceAllString(read(t, page), ""), -1) {
 			link := match[1]
@@ -90,7 +91,13 @@ func TestLinks(t *testing.T) {
 				t.Errorf("%s: %s: %v", page, link, err)
 				continue
 			}
-			if anchor != "" && !slices.Contains(anchors(read(t, target)), anchor) {
+			if anchor == "" {
+				continue
+			}
+			if anchorsOf[target] == nil {
+				anchorsOf[target] = anchors(read(t, target))
+			}
+			if !slices.Contains(anchorsOf[target], anchor) {
 				t.Errorf("%s: %s: no such heading", page, link)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"hyperkv/internal/testkit"
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
@@ -58,7 +59,7 @@ func (s *site) ledgerBytes() (bytes int64) {
 }
 
 func TestStableValuesKeepAtMostSixteenBytes(t *testing.T) {
-	const count = 100_000
+	count := testkit.Size(100_000, 20_000)
 	for _, command := range []string{"SET {k}:%012d a-value", "SADD {k} %010d-", "HSET {k} field:%d value", "ZADD {k} 1 member:%d", "XADD {k} * job %d"} {
 		w := newWorld(t, 1, 2, "{k}")
 		w.settle(w.sites...)
@@ -73,14 +74,14 @@ func TestStableValuesKeepAtMostSixteenBytes(t *testing.T) {
 		}
 		w.settle(w.sites...)
 		for _, s := range w.sites {
-			if packed, bytes := s.packedNotes(), s.ledgerBytes(); packed != count || bytes > 16*count {
+			if packed, bytes := s.packedNotes(), s.ledgerBytes(); packed != count || bytes > int64(16*count) {
 				t.Errorf("%s: site %d has %d packed notes in %d bytes", command, s.number, packed, bytes)
 			}
 		}
 		w.sites[1].ask("FLUSHALL")
 		w.settle(w.sites...)
 		for _, s := range w.sites {
-			if packed, bytes := s.packedNotes(), s.ledgerBytes(); packed != 0 || bytes > count/10 {
+			if packed, bytes := s.packedNotes(), s.ledgerBytes(); packed != 0 || bytes > int64(count/10) {
 				t.Errorf("%s: after FLUSHALL, site %d has %d packed notes in %d bytes", command, s.number, packed, bytes)
 			}
 		}
