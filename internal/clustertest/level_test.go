@@ -51,7 +51,9 @@ func TestUserWithANewCommandRaisesTheLevel(t *testing.T) {
 	cluster := clustertest.Start(t, nodes, nil)
 	cluster.Lead(a)
 	testkit.Must(t, cluster.Dial(b), "ACL", "SETUSER", "app", "-lsplice")
-	testkit.AwaitReply(t, cluster.Dial(a), "-lsplice", "ACL", "GETUSER", "app")
+	for node := range nodes { // any of which may tell the status
+		testkit.AwaitReply(t, cluster.Dial(node), "-lsplice", "ACL", "GETUSER", "app")
+	}
 	if out := operate(t, cluster, "status", ""); !strings.Contains(out, fmt.Sprintf("feature level %d", topology.Level)) {
 		t.Error(out)
 	}
