@@ -17,26 +17,29 @@ import (
 // demoted: their records become stubs. What has changed has to wait for a checkpoint, and writers do if that is much.
 // disk_eviction.go says when a cache deletes keys all the same.
 
-// isStored says that the backend has the value of a key as it is, and that nobody needs it here.
-func (s *Shard) isStored(database int, e keyspace.Entry) bool {
-	t, written := tagOf(e), s.set.disk.Load().written.Load()
-	if _, isInt := e.Int(); isInt || e.IsStub() || t&tagChanged != 0 || t.address().Number > written || mustStay(e) {
+// isWrittenBy reports whether the checkpoints up to a number have the value of a key as it is.
+func isWrittenBy(e keyspace.Entry, written uint64) bool {
+	t := tagOf(e)
+	if t&tagChanged != 0 || t.address().Number > written {
 		return false
 	}
-	if p := diskOf(e.DB()).partsOf(t); p != nil && p.takenBy > written {
+	p := diskOf(e.DB()).partsOf(t)
+	return p == nil || p.takenBy <= written
+}
+
+// isStored says that the backend has the value of a key as it is, and that nobody needs it here.
+func (s *Shard) isStored(database int, e keyspace.Entry) bool {
+	if _, isInt := e.Int(); isInt || e.IsStub() || !isWrittenBy(e, s.set.disk.Load().written.Load()) || mustStay(e) {
 		return false
 	}
 	if len(s.disk.pinned) > 0 && s.disk.pinned[e.Hash()] > 0 {
 		return false
 	}
 	// Clients may wait on any number of long streams, for ever. Whoever adds to one fetches it.
-	if t&tagParted == 0 && s.Awaited(database, e.Key()) {
+	if tagOf(e)&tagParted == 0 && s.Awaited(database, e.Key()) {
 		return false
 	}
-	if len(s.transfers) > 0 && s.transferOf(e.DB(), e.Key()) != nil {
-		return false
-	}
-	return s.cut == nil || !s.cut.needs(s, database, e)
+	return len(s.transfers) == 0 || s.transferOf(e.DB(), e.Key()) == nil
 }
 
 // mayDemote says that it is worth while too.
@@ -46,17 +49,19 @@ func (s *Shard) mayDemote(database int, e keyspace.Entry) bool {
 
 // demote makes a stub of a key that isStored.
 func (s *Shard) demote(database int, hash uint64, e keyspace.Entry) {
-	s.takeForCut(e)
 	if s.isInUse(e) {
 		s.set.disk.Load().endUse(s)
 	}
 	db := e.DB()
-	before, valueBytes := db.Bytes(), wholeBytes(e)
+	before, valueBytes, kind, memberDeadline := db.Bytes(), wholeBytes(e), e.Type(), e.MemberDeadline()
+	e, staysPending := s.leaveToCut(hash, e)
 	if p := diskOf(db).partsOf(tagOf(e)); p != nil && p.paging != nil && !s.undoes() {
 		*p.marks = object.Marks{} // the leafCache may refer to the paging for long
 	}
 	diskOf(db).forgetParts(tagOf(e))
-	db.PutExpiringStub(hash, e.Key(), e.Type(), int(valueBytes), e.Deadline(), e.MemberDeadline(), e.Access())
+	if stub := db.PutExpiringStub(hash, e.Key(), kind, int(valueBytes), e.Deadline(), memberDeadline, e.Access()); staysPending {
+		db.Untake(stub)
+	}
 	s.disk.moved -= before - db.Bytes()
 	s.disk.counts.demoted.Add(1)
 	s.touch(database)
@@ -98,8 +103,8 @@ func (s *Shard) isBarren() bool {
 	return s.disk.barrenAt == s.set.disk.Load().written.Load()+1 && !s.disk.surveyOutdated.Load()
 }
 
-// barrenReviews is after how many of its reviews the keeper looks again all the same: a snapshot may be over, a client
-// have stopped waiting, or the limit be another.
+// barrenReviews is after how many of its reviews the keeper looks again all the same: a client may have stopped waiting,
+// or the limit be another.
 const barrenReviews = 10
 
 func (s *Shard) reviewDisk() {

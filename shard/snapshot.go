@@ -22,7 +22,7 @@ type cut struct {
 	named map[cutName]*cutLarge
 
 	written     uint64          // setDisk.written when it began, and so before the snapshot's View was opened
-	withheld    int64           // about how many bytes of large values it has whose keys were evicted
+	withheld    int64           // about how many bytes of large values it has whose keys were evicted or demoted
 	allWithheld *withheldValues // the Set's; see snapshot_spill.go
 	evicted     int64           // bytes of other values that eviction has made it take since the last slice
 
@@ -215,7 +215,7 @@ func (s *Shard) take(number int, e keyspace.Entry) {
 	s.cut.taker.Take(number, e, &v)
 }
 
-// takeForCut takes a key that is about to be loaded or demoted, or is paged, and so is not large in memory.
+// takeForCut takes a key that is about to be loaded, or is paged, and so is not large in memory.
 func (s *Shard) takeForCut(e keyspace.Entry) {
 	if s.cut == nil {
 		return
@@ -225,9 +225,25 @@ func (s *Shard) takeForCut(e keyspace.Entry) {
 	}
 }
 
-// needs says that a large value is being taken, or has yet to be.
-func (c *cut) needs(s *Shard, number int, e keyspace.Entry) bool {
-	return e.DB().Pending(e) && s.isLarge(number, e) || len(c.named) > 0 && c.named[cutName{e.DB(), string(e.Key())}] != nil
+// leaveToCut is called before a value is demoted, and returns the entry that the key has then. A large value that the snapshot's
+// View has is taken later, from its stub, which therefore stays pending. Any other value is treated like one that is evicted.
+func (s *Shard) leaveToCut(hash uint64, e keyspace.Entry) (_ keyspace.Entry, staysPending bool) {
+	c := s.cut
+	if c == nil {
+		return e, false
+	}
+	place, ours := c.place(e.DB())
+	if !ours {
+		return e, false
+	}
+	number := c.left[place].number
+	if e.DB().Pending(e) && isWrittenBy(e, c.written) && s.isLarge(number, e) {
+		return e, true
+	}
+	if l := c.takeNow(s, number, e); l != nil {
+		e = c.hold(l, e, &notice{hash: hash, op: opDelete, evicts: true})
+	}
+	return e, false
 }
 
 // collectionOf is the collection of an entry, for one who only reads.

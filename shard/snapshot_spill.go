@@ -82,7 +82,7 @@ func (s *Shard) shedFlushed() {
 	}
 }
 
-// A large value whose key is evicted stays in memory until the cut has taken it. Like a flushed database, it does not count towards
+// A large value that is evicted or demoted stays in memory until the cut has taken it. Like a flushed database, it does not count towards
 // max_memory, and all shards together may hold withheldBytesMax:
 //
 //  1. The cut takes such values first.

@@ -18,7 +18,7 @@ import (
 //  1. The parts of a large value wait until the value is complete.
 //  2. Old values that queue behind a slow sink wait until the shard's cut has ended. A goroutine moves them to the spool.
 //  3. Changes can outrun that goroutine: one pipeline of pops may copy a hundred lists. Their shard then writes to the spool itself.
-//  4. The keys of a flushed database go there when new data needs their memory, and so do large values that were evicted: see Spill.
+//  4. The keys of a flushed database go there when new data needs their memory, and so do large values that were evicted or demoted: see Spill.
 //  5. What only memory has of a paged value waits until the value is written: see Shelve.
 //
 // Without a spool, or with a full one, a large value goes to a PartSink as its parts come, a change copies only the leaves that it

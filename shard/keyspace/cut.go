@@ -26,6 +26,12 @@ func (d *DB) Take(e Entry) bool {
 	return true
 }
 
+// Untake makes an entry of the cut again. It is for the stub of a value that was not taken.
+func (d *DB) Untake(e Entry) {
+	flags := e.r.byteAt(1)
+	*flags = *flags&^flagCut | (d.cut ^ flagCut)
+}
+
 // Pending says that an entry is of the cut and not taken yet.
 func (d *DB) Pending(e Entry) bool { return e.r.flags()&flagCut != d.cut }
 

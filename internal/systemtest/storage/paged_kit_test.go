@@ -124,7 +124,9 @@ func (s inside) holdSnapshot(resume <-chan struct{}) *heldSnapshot {
 	h := &heldSnapshot{router: e.Shards.Router, blocks: map[int][]snapshot.Block{}, over: make(chan error, 1)}
 	e.Cutting.Lock()
 	cut := snapshot.Begin(e, snapshot.Options{Native: true})
-	go func() {
+	var taking sync.WaitGroup
+	s.t.Cleanup(taking.Wait) // before the server stops
+	taking.Go(func() {
 		defer e.Cutting.Unlock()
 		select {
 		case <-resume:
@@ -132,7 +134,7 @@ func (s inside) holdSnapshot(resume <-chan struct{}) *heldSnapshot {
 		}
 		_, err := cut.Store(context.Background(), h)
 		h.over <- err
-	}()
+	})
 	return h
 }
 
