@@ -89,7 +89,10 @@ func (t *Table) add(family *Family, c, parent *Command) error {
 	if c.Check != nil {
 		c.Flags |= checksArgs
 	}
-	if c.Level != nil && c.Run != nil && c.Shares == nil {
+	if c.Level != nil {
+		if c.Run == nil || c.Shares != nil {
+			return fmt.Errorf("command %s has a Level, which only a Run that shares nothing can raise", c.fullName)
+		}
 		c.Run = raisingLevel(c, c.Run)
 	}
 	c.grownKey, c.storesFromKeys = grownKeyOf(c), storesFromKeys(c)

@@ -169,6 +169,8 @@ func TestTableErrors(t *testing.T) {
 	f("b|x is declared twice", Command{Name: "B", Subcommands: []Command{{Name: "X", Session: help}, {Name: "x", Session: help}}})
 	f("command b|x needs", Command{Name: "B", Subcommands: []Command{{Name: "X"}}})
 	f("no body for EXEC", Command{Name: "A", Start: func(*Session, *Command, [][]byte) bool { return true }})
+	f("has a Level", Command{Name: "A", Session: help, Level: AtLevel(1)})
+	f("has a Level", Command{Name: "A", Arity: 2, Run: run, Keys: OneKey(""), Shares: Always, Level: AtLevel(1)})
 	f("command a:", Command{Name: "A", Session: help, Syntax: "[open"})
 }
 
