@@ -297,7 +297,7 @@ func (e *Engine) Fetch(changes []effect.Effect) *shard.Lease {
 	if !e.hasBackend() {
 		return nil
 	}
-	_ = e.AwaitWrite(context.Background(), PendingWrite{By: writerFetch})
+	_ = e.AwaitWrite(context.Background(), PendingWrite{By: WriterFetch})
 	var needs shard.Needs
 	var keys keyFinder
 	for _, change := range changes {

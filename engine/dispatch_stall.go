@@ -49,8 +49,8 @@ const (
 	writerLate
 	// writerPrefetch loads values from the storage backend, ahead of the commands of a session.
 	writerPrefetch
-	// writerFetch does the same ahead of the changes of an Applier.
-	writerFetch
+	// WriterFetch does the same ahead of the changes of an Applier.
+	WriterFetch
 	// writerReplica is a replica, before a batch of its primary's stream.
 	writerReplica
 	// WriterReplicaLink is a replica, before it reads more of its primary's stream.
@@ -100,7 +100,7 @@ var stallRules = [stallCauses]stallRule{
 	// An index has a long backlog. So writes are accepted only as fast as they can be indexed, and a query finds little left to do.
 	{cause: stallIndex, writers: writerSession | writerReplica | WriterFollower | WriterSlotMove | WriterSite, holds: indexHolds, await: awaitIndexes},
 	// Changes that the storage backend does not have yet crowd memory.
-	{cause: stallBackend, writers: writerPrefetch | writerFetch | WriterSlotMove | WriterSite | WriterLoad, await: awaitBackend},
+	{cause: stallBackend, writers: writerPrefetch | WriterFetch | WriterSlotMove | WriterSite | WriterLoad, await: awaitBackend},
 	// A replica has much in memory that its disk has not taken. Unlike a primary, a replica goes on while its disk fails.
 	{cause: stallReplicaDisk, writers: WriterReplicaLink, await: awaitReplicaDisk},
 }
@@ -392,7 +392,7 @@ func awaitIndexes(ctx context.Context, e *Engine, write PendingWrite) error {
 // awaitBackend waits for two checkpoints at most.
 func awaitBackend(_ context.Context, e *Engine, write PendingWrite) error {
 	// While checkpoints fail, a replica would wait in vain for each command of a batch. Its link waits behind the batch instead.
-	if write.By != writerFetch || e.diskRoom.stalled.Load() == nil || !e.appliesReplicationStream() {
+	if write.By != WriterFetch || e.diskRoom.stalled.Load() == nil || !e.appliesReplicationStream() {
 		e.Shards.AwaitRoom()
 	}
 	return nil

@@ -266,7 +266,7 @@ func (w *loader) run(e *engine.Engine, stop func(error)) {
 				w.shard.Do(func() { err = w.load(b) })
 			}
 			if err == nil && w.inSteps(b, len(b.items)-1) {
-				err = w.loadInSteps(b)
+				err = w.loadInSteps(b, e.AwaitLoad)
 			}
 			if err != nil {
 				failed = true
@@ -370,10 +370,10 @@ func (w *loader) inSteps(b *batch, item int) bool {
 }
 
 // loadInSteps builds the last key of a batch. The shard's turn is not held.
-func (w *loader) loadInSteps(b *batch) error {
+func (w *loader) loadInSteps(b *batch, awaitLoad func()) error {
 	it := &b.items[len(b.items)-1]
 	key := b.bytes[it.name:it.value:it.value]
-	to := datatype.Target{Key: rdb.Key{Database: it.database, Name: key, Deadline: it.deadline, Type: it.form}, Shard: w.shard, Client: &w.client}
+	to := datatype.Target{Key: rdb.Key{Database: it.database, Name: key, Deadline: it.deadline, Type: it.form}, Shard: w.shard, Client: &w.client, AwaitLoad: awaitLoad}
 	err := b.file.ReadValue(func(r *rdb.Reader) error {
 		return w.build.BuildInSteps(r, to, func(c *shard.Call) error { return w.requireAbsent(c, key) }, func(c *shard.Call) {
 			w.sum.Keys++

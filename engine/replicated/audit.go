@@ -2,6 +2,7 @@ package replicated
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"hash"
 	"hash/fnv"
@@ -85,7 +86,7 @@ func (s *state) fetchSampled(samples []effect.Effect) *shard.Lease {
 	if set.Backend() == nil {
 		return nil
 	}
-	set.AwaitRoom()
+	_ = s.engine.AwaitWrite(context.Background(), engine.PendingWrite{By: engine.WriterFetch}) // fails only with its context
 	var needs shard.Needs
 	for _, sample := range samples {
 		if len(sample.Args) > 0 && sample.Database < s.engine.Config().Databases {

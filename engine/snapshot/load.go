@@ -160,7 +160,7 @@ func (l *Loader) LoadLong(ctx context.Context, block io.Reader, bytes int64, key
 		if kind := key.Type.Kind(); kind != rdb.List && kind != rdb.Stream && !shard.AffordsBytes(2*int(bytes)) {
 			return resp.ErrNoMemory
 		}
-		to := datatype.Target{Key: *key, Shard: l.e.Shards.Of(key.Name, hash), Client: &l.client}
+		to := datatype.Target{Key: *key, Shard: l.e.Shards.Of(key.Name, hash), Client: &l.client, AwaitLoad: l.e.AwaitLoad}
 		err := l.build.BuildInSteps(body.Reader, to, func(*shard.Call) error { return nil }, func(c *shard.Call) {
 			c.DB.SetUsage(key.Name, key.Idle, key.Frequency)
 		})

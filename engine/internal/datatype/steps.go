@@ -35,6 +35,8 @@ type Target struct {
 	rdb.Key
 	Shard  *shard.Shard
 	Client *shard.Client
+	// AwaitLoad is called before each step, and returns when no write stall holds a loader.
+	AwaitLoad func()
 }
 
 // BuildInSteps is Build for a caller that holds no turn, and for a value that may be larger than memory. The key loses an
@@ -63,7 +65,7 @@ func (b *Builder) BuildInSteps(r *rdb.Reader, to Target, before func(*shard.Call
 	})
 	defer stop()
 	for more := true; more; {
-		set.AwaitRoom()
+		to.AwaitLoad()
 		to.Shard.Do(func() {
 			call.BeginClient(to.Client, new(resp.Writer))
 			call.Begin(to.Database, [][]byte{nil, to.Name})
