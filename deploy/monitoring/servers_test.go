@@ -25,8 +25,7 @@ type watched struct {
 }
 
 func start(t *testing.T, flags ...string) watched {
-	// An address of its own, so that nobody takes the port.
-	host, port := fmt.Sprintf("127.%d.%d.1", 1+rand.N(250), rand.N(250)), strconv.Itoa(20000+rand.N(9000))
+	host, port := fmt.Sprintf("127.%d.%d.1", 1+rand.N(250), rand.N(250)), strconv.Itoa(testkit.FreePort(t))
 	s := testkit.StartBinary(t, append([]string{"--metrics-host", host, "--metrics-port", port, "--worker-threads", "2"}, flags...)...)
 	return watched{s, net.JoinHostPort(host, port)}
 }
@@ -71,10 +70,10 @@ func startFleet(t *testing.T) (fleet []watched) {
 	}
 	fleet = append(fleet, single, start(t, "--storage-backend", "lmdb", "--max-memory", "64mb"))
 	network := fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))
-	ports := 20000 + rand.N(9000)
+	ports := map[int]int{1: testkit.FreePort(t), 2: testkit.FreePort(t)}
 	for site := 1; site <= 2; site++ {
-		fleet = append(fleet, start(t, "--host", fmt.Sprint("127.0.0.1 ", network, site), "--site-id", strconv.Itoa(site), "--site-port", strconv.Itoa(ports+site),
-			"--site-peers", fmt.Sprint(3-site, "=", network, 3-site, ":", ports+3-site)))
+		fleet = append(fleet, start(t, "--host", fmt.Sprint("127.0.0.1 ", network, site), "--site-id", strconv.Itoa(site), "--site-port", strconv.Itoa(ports[site]),
+			"--site-peers", fmt.Sprint(3-site, "=", network, 3-site, ":", ports[3-site])))
 	}
 	cluster := testkit.StartCluster(t, 3)
 	for i, node := range cluster.Nodes {

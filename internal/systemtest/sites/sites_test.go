@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,29 +27,20 @@ type site struct {
 	program string // unless it is today's
 }
 
-// newSites makes some that name each other, and starts none. Each has a loopback address of its own, so that nobody
-// takes its port while it is down.
+// newSites makes some that name each other, and starts none. Each has a loopback address of its own beside 127.0.0.1.
 func newSites(t testing.TB, count int) (all []*site) {
 	if test, is := t.(*testing.T); is {
 		test.Parallel()
 	}
 	network := fmt.Sprintf("127.%d.%d.", 1+rand.N(250), rand.N(250))
 	for i := range count {
-		all = append(all, &site{t: t, number: i + 1, address: fmt.Sprint(network, i+1, ":", nextSitePort()), dir: filepath.Join(t.TempDir(), "data")})
+		all = append(all, &site{t: t, number: i + 1, address: fmt.Sprint(network, i+1, ":", testkit.FreePort(t)), dir: filepath.Join(t.TempDir(), "data")})
 	}
 	for _, s := range all {
 		s.peers = peersOf(s, all)
 	}
 	return all
 }
-
-var (
-	firstSitePort = rand.N(9000)
-	sitePorts     atomic.Int64 // given out
-)
-
-// nextSitePort gives each site of this process another port, since all of them also listen on 127.0.0.1.
-func nextSitePort() int { return 20000 + (firstSitePort+int(sitePorts.Add(1)))%9000 }
 
 func peersOf(s *site, all []*site) (peers string) {
 	for _, other := range all {
