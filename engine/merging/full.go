@@ -23,6 +23,7 @@ type refusal struct {
 	partitions, passes PartitionSet
 	cause              error
 	frameBytes         int // the longest frame
+	skippedBytes       int // of all its messages
 	// lastMillis is when a partition was last added. outdated says that one has had another message.
 	lastMillis int64
 	outdated   bool
@@ -31,13 +32,17 @@ type refusal struct {
 // The pause of step 3 lasts at least refusalMillisMin, and refusalTimes as long as the link took to bring what was refused.
 const refusalMillisMin, refusalTimes = 3000, 10
 
+// An old link was idle for most of its age. So it counts with no more than a new link is expected to need for the skipped bytes.
+const relinkMillis, relinkBytesPerMilli = 1000, 10_000
+
 // Refusal returns why the link is to end, nil as a rule. It is called at each tick.
 func (in *Inlet) Refusal() error {
 	r, e := &in.refused, in.book.engine
 	if r.partitions.IsEmpty() {
 		return nil
 	}
-	paused := e.NowMillis()-r.lastMillis > max(refusalMillisMin, refusalTimes*(r.lastMillis-in.beganMillis))
+	tookMillis := min(r.lastMillis-in.beganMillis, relinkMillis+int64(r.skippedBytes/relinkBytesPerMilli))
+	paused := e.NowMillis()-r.lastMillis > max(refusalMillisMin, refusalTimes*tookMillis)
 	spare := int(accounts.PeerGrace.Of(e.MaxMemory()) / 2) // or the link would begin again for each freed key
 	if r.outdated && paused || e.VolumeRefusal(r.frameBytes) == nil && e.PeerMemoryRefusal(r.frameBytes+spare) == nil {
 		return r.cause
@@ -71,8 +76,10 @@ func (in *Inlet) refuses(r *ledger.Reader, p *partition, mine takenNames) bool {
 		refused.cause, refused.frameBytes = cause, max(refused.frameBytes, in.checked.frameBytes)
 		refused.lastMillis = in.book.engine.NowMillis()
 	}
+	before := len(r.Bytes)
 	for in.next(r) {
 	}
+	in.refused.skippedBytes += before - len(r.Bytes)
 	return true
 }
 
