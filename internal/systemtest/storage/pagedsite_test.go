@@ -82,10 +82,8 @@ func TestSitesExchangeMembersOfPagedValues(t *testing.T) {
 	testkit.Slow(t)
 	g := startPagedSites(t)
 	g.paged.do("DEBUG DEMOTE")
-	valueBytes := func() int64 {
-		info := testkit.Must(t, g.paged, "INFO", "everything").Text()
-		return factIn(t, info, "used_memory_dataset") - factIn(t, info, "crdt_ledger_bytes")
-	}
+	// INFO has the size of the ledger as of the last tick, so that cannot be taken off the dataset while the ledger is swept.
+	valueBytes := func() int64 { return g.paged.server.Engine().Stats().Databases[0].Bytes }
 	for i, s := range []inside{g.paged, g.plain} {
 		for _, command := range []string{
 			"HINCRBY {t}h count 1", "HDEL {t}h " + strconv.Itoa(i), "SREM s " + siteMember(i), "ZINCRBY z 0.5 " + siteMember(7), "ZPOPMIN z", "EXPIRE z 9999",
