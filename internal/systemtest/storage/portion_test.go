@@ -108,7 +108,7 @@ func TestCommandsReadFewLeaves(t *testing.T) {
 	}
 	for _, c := range s.server.Engine().Table.Commands() {
 		if c.Portion != nil && c.Portion.Select != nil && !tried[c.Name] {
-			t.Errorf("%s has a Portion, and was not tried", c.Name)
+			t.Errorf("%s has a Portion, and no line in portionCommands", c.Name)
 		}
 	}
 }
