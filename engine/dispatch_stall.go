@@ -49,7 +49,7 @@ const (
 	writerLate
 	// writerPrefetch loads values from the storage backend, ahead of the commands of a session.
 	writerPrefetch
-	// WriterFetch does the same ahead of the changes of an Applier.
+	// WriterFetch does the same ahead of the changes of an Applier, or of the samples that a follower compares.
 	WriterFetch
 	// writerReplica is a replica, before a batch of its primary's stream.
 	writerReplica
