@@ -20,8 +20,8 @@
 //
 // Each shard has a background goroutine, its keeper (turn_keeper.go). The keeper takes the turn like any other goroutine,
 // for the work that no event loop should do: expiry, long commands such as KEYS and FLUSHALL, giving memory back, and
-// the jobs that a loop has left in the mailbox after running drainMax of them. With "shard_inline: no" the keeper runs
-// everything, and the loops only post.
+// the jobs that a loop has left in the mailbox after running drainMax of them. The keeper's own drains are bounded too, so a
+// mailbox that never empties does not stop expiry and upkeep. With "shard_inline: no" the keeper runs everything, and the loops only post.
 //
 // The holder looks at the mailbox once more after it has freed the turn (Shard.leave). So a goroutine that posts a job
 // either finds the turn free, or the holder finds the job. This second look keeps work from being stranded, and the

@@ -11,8 +11,8 @@ const (
 	turnGranted        // an exclusive transaction has the shard and waits for others
 )
 
-// drainMax bounds how many nodes one drain runs before the keeper takes over,
-// so that a busy mailbox cannot keep an event loop from its sockets.
+// drainMax bounds how many nodes one drain runs before it leaves the rest to the keeper's next round,
+// so that a busy mailbox cannot keep an event loop from its sockets, or the keeper from its timers.
 const drainMax = 64
 
 // leaveRoundsMax bounds how often one who gives the turn back comes back for what
@@ -145,10 +145,9 @@ func (s *Shard) leave(last drainResult, left *rechecks) {
 	}
 }
 
-// drain runs the nodes of the mailbox in order. keeper says that the caller is
-// the shard's keeper, who alone runs long jobs. Owned by the turn; after granted
-// the caller no longer holds it.
-func (s *Shard) drain(left *rechecks, keeper bool) drainResult {
+// drain runs the nodes of the mailbox in order. Only the shard's keeper may run a long
+// job, and only one in each drain. Owned by the turn; after granted the caller no longer holds it.
+func (s *Shard) drain(left *rechecks, mayRunLong bool) drainResult {
 	if s.stranded.Load() {
 		s.stranded.Store(false)
 	}
@@ -164,11 +163,12 @@ func (s *Shard) drain(left *rechecks, keeper bool) drainResult {
 		if n.txn != nil && !n.txn.published.Load() {
 			return blocked
 		}
-		if !keeper && (n.long || ran >= drainMax) {
+		if ran >= drainMax || n.long && !mayRunLong {
 			return handedOver
 		}
 		s.mailbox.pop()
 		if n.long {
+			mayRunLong = false
 			s.set.LongAhead()
 		}
 		if n.txn == nil {

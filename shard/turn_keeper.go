@@ -91,7 +91,7 @@ func (s *Shard) postExpiry() {
 	s.Post(&s.expiry.Node, &s.expiry)
 }
 
-// sweepMailbox runs the mailbox, long jobs included, if nobody else has the turn.
+// sweepMailbox runs the mailbox up to its second long job, if nobody else has the turn.
 // Whoever has it looks at the mailbox before or after, and hands what is long over
 // to the keeper again.
 func (s *Shard) sweepMailbox() {

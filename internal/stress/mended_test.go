@@ -85,6 +85,7 @@ var mendedStories = []string{
 	"seed=12 setup=two-sites apps=carts,products fill=40% events=forget-site@0:2-4,exported-volume@1:6-8",
 	"seed=13 setup=two-sites apps=carts,products fill=40% events=mistype-site@0:2-4,standalone-volume@1:6-8",
 	"seed=363401 setup=cluster-site backend=lmdb shards=1 disk=cold limits=few-connections apps=presence,carts collections=few fill=100% events=add-node@0:8-12,cut@0:8-12,pause@0:0-3,empty-volume@1:3-4",
+	// The merges of two peers left a shard's keeper no time to free deleted collections.
 	"seed=542558 setup=three-sites shards=1 disk=advised apps=leaderboard value=100B tags=hot fill=40% when=in-snapshot events=pause-link@1:3-9 then=restart,refill",
 	// A site that was put back into site_peers wrote all its keys anew.
 	"seed=11 setup=two-sites apps=carts,products fill=40% events=unpeer@0:1-9",
