@@ -288,7 +288,8 @@ func (s *Shard) tighten(l *Limit, loose, end int64) (more bool) {
 // refused for that memory, and must not outrun the keeper either:
 //
 //  1. Deleted collections count as freed when max_memory or a quota decides on a write.
-//  2. A write that passes the limit only for that reason first frees the excess, as far as the shards are free.
+//  2. A write that passes the limit only for that reason first frees the excess, as far as the shards are free. Free slots count here:
+//     compaction cannot move what is deleted, so collections that share slabs keep all of those until the last is freed.
 //  3. Inside a unit, which keeps the keepers away, deleted collections count until they are freed. A unit may use twice a quota.
 //
 // With eviction, step 2 of reclaiming does the same.
@@ -304,8 +305,15 @@ func (set *Set) UsedOnceSwept() int64 {
 
 // sweepForWrite is step 2 for max_memory.
 func (c *Call) sweepForWrite(l *Limit) {
-	if c.set.unsweptBytes.Load() > 0 && c.set.UsedAtMost() > l.MaxMemory {
-		c.sweepDeleted(nil, min(c.set.Used()-l.MaxMemory, sweptBytesMax))
+	if c.set.unsweptBytes.Load() <= 0 {
+		return
+	}
+	most := l.MaxMemory
+	for _, s := range c.set.Shards {
+		most -= s.balances.public[accounts.FreeSlots].Load()
+	}
+	if c.set.UsedAtMost() > most {
+		c.sweepDeleted(nil, min(c.set.Used()-most, sweptBytesMax))
 	}
 }
 
