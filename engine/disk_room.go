@@ -43,6 +43,13 @@ func (e *Engine) SetStorageFull(full bool) {
 // SetVolumeFull is SetStorageFull(true) for a backend that has reached the size which its disk allows.
 func (e *Engine) SetVolumeFull() { e.setBackendFull(errVolumeFull) }
 
+// BackendFillsVolume reports whether SetVolumeFull holds.
+func (e *Engine) BackendFillsVolume() bool {
+	e.diskRoom.mu.Lock()
+	defer e.diskRoom.mu.Unlock()
+	return e.diskRoom.backendFull == errVolumeFull
+}
+
 func (e *Engine) setBackendFull(why resp.Error) {
 	e.diskRoom.mu.Lock()
 	defer e.diskRoom.mu.Unlock()

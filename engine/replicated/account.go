@@ -20,7 +20,8 @@ import (
 //
 //  4. With less than another reserve to spare, the volume is pressed. All groups take snapshots, and keep no entries before them.
 //  5. With nothing to spare, writers wait for those snapshots if they can free space. Otherwise the volume is short, and the node reports
-//     that: see cluster/node/disks.go. Snapshots are repeated as deletions come, until they have freed the space.
+//     that: see cluster/node/disks.go. Snapshots are repeated as deletions come, until they have freed the space. The node reports the same
+//     of a storage backend that has reached the limit of its volume, which happens long before the log is short.
 //  6. While a majority has room, the data goes on growing. A short follower then takes only half a reserve of entries. It keeps the
 //     rest of its free space for the leaders' snapshots, by which it learns of deletions.
 type logBudget struct {
@@ -163,7 +164,7 @@ func (d *Dataset) reviewVolume() {
 	switch {
 	case d.writableBytes(balance.FreeBytes) < store.SegmentBytes()/2 || time.Since(time.UnixMilli(b.refusedAt.Load())) < refusalMemory:
 		level = diskspace.Spent
-	case short && (!b.holds || old != diskspace.Roomy):
+	case short && (!b.holds || old != diskspace.Roomy), d.engine.BackendFillsVolume():
 		level = diskspace.Short
 	}
 	if level != old {

@@ -73,32 +73,58 @@ func TestANodeStartsFromItsCheckpoint(t *testing.T) {
 	})
 }
 
+// startWithSmallBackendDisk starts three nodes, of which the last has a small disk for its backend, and leads some groups.
+func startWithSmallBackendDisk(t *testing.T, name string) (c *testkit.Cluster, small smallDisk, leads func(*topology.Status) bool) {
+	c = testkit.NewCluster(t, 3, "--storage-backend", name, "--storage-checkpoint-interval", "200ms", "--cluster-election-timeout", "1000")
+	dir := filepath.Join(c.Dir(2), datadir.Cluster)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	small = mountSmallDisk(t, dir)
+	for node := range 3 {
+		c.Start(t, node)
+	}
+	t.Cleanup(func() { c.Kill(t, 2) }) // before its disk goes
+	full, err := c.Settle(t).Topology.Find("c")
+	if err != nil {
+		t.Fatal(err)
+	}
+	leads = func(s *topology.Status) bool { return len(s.Led(full.ID)) > 0 }
+	c.Await(t, "a leadership of the node", leads)
+	return c, small, leads
+}
+
 func TestANodeWhoseBackendFailsGivesUpItsLeaderships(t *testing.T) {
 	t.Parallel()
 	eachReal(t, func(t *testing.T, name string) {
-		c := testkit.NewCluster(t, 3, "--storage-backend", name, "--storage-checkpoint-interval", "200ms", "--cluster-election-timeout", "1000")
-		dir := filepath.Join(c.Dir(2), datadir.Cluster)
-		if err := os.MkdirAll(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
-		small := mountSmallDisk(t, dir)
-		for node := range 3 {
-			c.Start(t, node)
-		}
-		defer c.Kill(t, 2) // before its disk goes
-		full, err := c.Settle(t).Topology.Find("c")
-		if err != nil {
-			t.Fatal(err)
-		}
-		leads := func(s *topology.Status) bool { return len(s.Led(full.ID)) > 0 }
-		c.Await(t, "a leadership of the node", leads)
+		c, small, leads := startWithSmallBackendDisk(t, name)
 		first, free := client{c.Dial(t, 0), t}, small.fill()
-		for i := range 100 {
-			first.ask("SETRANGE big" + strconv.Itoa(i) + " 30000 x") // some may be refused
+		for i := range smallDiskBytes / 4 / noiseBytes { // twice the reserve
+			testkit.Ask(t, first, "SET", strconv.Itoa(i), noise(i)) // some may be refused
 		}
 		c.Await(t, "the leaderships to move", func(s *topology.Status) bool { return !leads(s) })
 		first.fill("k", 100)
 		free()
+		c.Await(t, "the leaderships to return", leads)
+	})
+}
+
+func TestANodeWhoseBackendHasFilledItsDiskGivesUpItsLeaderships(t *testing.T) {
+	t.Parallel()
+	eachReal(t, func(t *testing.T, name string) {
+		c, _, leads := startWithSmallBackendDisk(t, name)
+		first, last := client{c.Dial(t, 0), t}, client{c.Dial(t, 2), t}
+		for i := 0; !strings.Contains(last.ask("INFO storage"), "storage_failing:1"); i++ {
+			if i > 2*smallDiskBytes/noiseBytes {
+				t.Fatal("the disk does not fill")
+			}
+			if testkit.Ask(t, first, "SET", strconv.Itoa(i), noise(i)); i%100 == 0 {
+				last.ask("DEBUG DEMOTE") // a checkpoint, so that the backend stops at its limit, with room to spare
+			}
+		}
+		c.Await(t, "the leaderships to move", func(s *topology.Status) bool { return !leads(s) })
+		first.fill("k", 100)
+		first.expect("FLUSHALL", "OK")
 		c.Await(t, "the leaderships to return", leads)
 	})
 }
