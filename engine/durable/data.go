@@ -513,7 +513,7 @@ func (d *Data) applyRefusal() resp.Error {
 	return d.applied
 }
 
-// refusal is why nothing may be written at present, nothing as a rule.
+// refusal is why nothing may be written at present, nothing as a rule. It needs refusing.
 func (d *Data) refusal() resp.Error {
 	if err := d.displaced.get(); err != nil {
 		return resp.Error("MISCONF " + err.Error())
@@ -527,8 +527,12 @@ func (d *Data) refusal() resp.Error {
 	if why := d.backend.Refusal(); why != "" {
 		return why
 	}
-	if err := d.saver.state().LastError; d.stopsWrites(err) && !diskspace.Exhausted(err) { // a full disk takes deletions: see reviewBudget
+	switch err := d.saver.state().LastError; {
+	case !d.stopsWrites(err):
+	case !diskspace.Exhausted(err):
 		return resp.ErrMisconf
+	case d.engine.DiskLevel() == diskspace.Roomy: // a full disk takes deletions, once reviewBudget has refused growth
+		return d.applied
 	}
 	return ""
 }

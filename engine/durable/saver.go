@@ -502,7 +502,9 @@ func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool)
 		s.d.log.Info("snapshot cancelled")
 		return engine.ErrSnapshotCancelled
 	}
-	s.now.LastError = err
+	if err != nil || !s.awaitsLog() {
+		s.now.LastError = err
+	}
 	s.now.Failures++
 	if err == nil {
 		s.now.Failures = 0
@@ -534,6 +536,12 @@ func (s *saver) take(ctx context.Context, why engine.SnapshotReason, begin bool)
 		s.d.log.Error("no snapshot could be written", "err", err)
 	}
 	return err
+}
+
+// awaitsLog reports whether the log is yet to be switched on, and only LastError keeps writes from being accepted without it.
+// Another snapshot does not end that refusal. It needs mu.
+func (s *saver) awaitsLog() bool {
+	return (s.logDue || s.logWish != nil && *s.logWish) && s.d.journal.Load() == nil && s.d.unkept.get() == nil
 }
 
 func isCancelled(ctx context.Context) bool { return context.Cause(ctx) == engine.ErrSnapshotCancelled }

@@ -47,6 +47,7 @@ func TestWantedLogKeepsNothing(t *testing.T) {
 	if err := os.Remove(blocked); err != nil {
 		t.Fatal(err)
 	}
+	testkit.Eventually(t, "a snapshot that begins no log", func() bool { return testkit.Ask(t, c, "SAVE") == "OK" })
 	testkit.Eventually(t, "the log", func() bool { return testkit.Ask(t, c, "SET", "key:1", "b") == "OK" })
 	s.Kill()
 	s = systemtest.StartDurable(t, dir, "everysec", 2)
