@@ -175,10 +175,11 @@ func (d *Data) measureRoom(j *journal.Journal, logBytes int64) logRoom {
 	use := d.use(j.Bytes(), d.budget.newestBytes())
 	var olderBytes int64
 	if !d.checkpointed() {
+		w := d.budget.writer.Load() // before olderBytes, which tidy sets first
 		if olderBytes = d.budget.olderBytes.Load(); account == rewrites {
 			r.gainBytes += olderBytes + d.budget.newestBytes() - likely
 		}
-		if w := d.budget.writer.Load(); w != nil {
+		if w != nil {
 			likely, most, olderBytes = max(likely-w.Bytes(), 0), max(most-w.Bytes(), 0), 0
 		}
 	}
@@ -254,14 +255,14 @@ func (d *Data) crowdsDisk(j *journal.Journal) bool {
 // lacksRoom reports whether older snapshots have to go behind a new one. A rewrite must also leave room for the next rewrite: for an
 // AOF that is worth one, and for a snapshot that has grown by as much. Otherwise the disk would fill before that rewrite was due.
 // An early rewrite must leave the margins too, or writers would wait for each following rewrite.
-// Behind a snapshot that a client has asked for, snapshot_keep holds unless growth is being refused.
+// Behind a snapshot that a client has asked for, snapshot_keep holds unless growth is being refused, or no automatic rewrite is there to prevent that.
 func (s *saver) lacksRoom(j *journal.Journal) bool {
 	if j == nil {
 		return false
 	}
 	r := s.d.measureRoom(j, j.Bytes())
 	if !s.taking.scheduled || !s.taking.early && !s.d.rewritesItself() {
-		return r.short() && s.d.engine.DiskLevel() != diskspace.Roomy
+		return r.short() && (s.d.engine.DiskLevel() != diskspace.Roomy || !s.d.rewritesItself())
 	}
 	neededBytes := 2 * r.worthBytes
 	if s.taking.early {

@@ -695,7 +695,6 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 	s.marked.Store(&mark)
 	s.deleted.snapshot = &m
 	d.budget.noteSnapshot(m.Bytes, datasetBytes)
-	d.budget.writer.Store(nil) // from here on the budget keeps room for the next snapshot
 	if j != nil && !d.checkpointed() {
 		s.logged = j.Bytes() - logBytes
 	}
@@ -711,6 +710,9 @@ func (s *saver) write(ctx context.Context, role logRole) (m snapshots.Manifest, 
 func (s *saver) tidy(store *snapshots.Store, j *journal.Journal) {
 	d := s.d
 	kept, err := store.Keep(int(d.engine.Params.Int("snapshot_keep")))
+	// From here on the budget keeps room for the next snapshot. It would refuse growth if it did not know yet what the older ones can give.
+	d.budget.noteKept(kept)
+	d.budget.writer.Store(nil)
 	for err == nil && len(kept) > 0 && !d.checkpointed() {
 		oldest := kept[len(kept)-1]
 		if err = d.dropLogBefore((*journal.Position)(oldest.Journal), j); err != nil || len(kept) == 1 || !s.lacksRoom(j) {

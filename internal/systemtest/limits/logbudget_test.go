@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"hyperkv/internal/systemtest"
 	"hyperkv/internal/testkit"
@@ -157,16 +158,57 @@ func TestSnapshotKeepHoldsForAClientsSnapshot(t *testing.T) {
 	}
 }
 
-// Two snapshots that clients have asked for leave less space than a third needs. That a client's third fails does not stop the rewrite.
+// savedOnce starts a server without automatic rewrites, and has it save a snapshot of 44 MiB.
+func savedOnce(t *testing.T, diskSize string) *cell {
+	t.Helper()
+	c := newCell(t, inMemory, 2)
+	c.dir = filepath.Join(systemtest.SmallDisk(t, diskSize), "data")
+	c.start("--auto-aof-rewrite-percentage", "0")
+	c.randomLoad(44*mib, 44*mib)
+	testkit.Must(t, c.conn, "SAVE")
+	return c
+}
+
+// The second snapshot is held when it is complete, and looks for older ones. Only their space lets a third fit.
+func TestSnapshotThatLeavesNoSpareSpaceRefusesNoWrite(t *testing.T) {
+	c := savedOnce(t, crampedDisk)
+	testkit.Must(t, c.conn, "CONFIG", "SET", "auto-aof-rewrite-percentage", "100")
+	folder := filepath.Join(c.dir, "snapshots")
+	held, release := testkit.Hold(t, c.server.PID, "openat", filepath.Join(folder, "snapshot-000001.json"))
+	testkit.Must(t, c.conn, "BGSAVE")
+	testkit.Eventually(t, "the look at the older snapshot", held)
+	if _, err := os.Stat(filepath.Join(folder, "snapshot-000002.json")); err != nil {
+		t.Fatal("the snapshot is held before it is complete: ", err)
+	}
+	for range 50 { // which spans several reviews of the disk
+		testkit.Must(t, c.conn, "SET", "key", "value")
+		time.Sleep(10 * time.Millisecond)
+	}
+	release()
+	c.randomLoad(8*mib, 44*mib)
+}
+
+// No rewrite would take the space of the older snapshot, so the newer one does.
+func TestSnapshotWithoutRewritesLeavesRoomForTheNext(t *testing.T) {
+	c := savedOnce(t, crampedDisk)
+	for range 2 {
+		testkit.Must(t, c.conn, "SAVE")
+		if kept, _ := filepath.Glob(filepath.Join(c.dir, "snapshots", "snapshot-*.json")); len(kept) != 1 {
+			t.Fatalf("these snapshots are kept: %v", kept)
+		}
+	}
+	c.recovers()
+}
+
+// Two snapshots and another program leave less space than a third needs. That a client's third fails does not stop the rewrite.
 func TestEarlyRewriteTakesTheSpaceOfOlderSnapshots(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
 		t.Run(fmt.Sprint("restarts=", restarts), func(t *testing.T) {
-			c := newCell(t, inMemory, 2)
-			c.dir = filepath.Join(systemtest.SmallDisk(t, "128m"), "data")
-			c.start("--auto-aof-rewrite-percentage", "0")
-			c.randomLoad(44*mib, 44*mib)
+			c := savedOnce(t, "176m")
 			testkit.Must(t, c.conn, "SAVE")
-			testkit.Must(t, c.conn, "SAVE")
+			if err := os.WriteFile(filepath.Join(filepath.Dir(c.dir), "other"), make([]byte, 48*mib), 0o600); err != nil {
+				t.Fatal(err)
+			}
 			for range 2 {
 				testkit.Expect(t, c.conn, "(error) ERR", "SAVE")
 			}
