@@ -276,6 +276,9 @@ func (in *Inlet) takeChanges(r *ledger.Reader, p *partition, token uint64) error
 		in.hear(p, token)
 		return nil
 	}
+	if m.hasHorizon && in.book.levels.seemsOlder {
+		m.horizon.Narrow(p.seen)
+	}
 	if !m.seen.Covers(p.horizon.Floor) || m.hasHorizon && !p.seen.Covers(m.horizon.Floor) {
 		return ErrStale
 	}

@@ -467,32 +467,61 @@ func TestNewSitesClaimNothingOfTheLostOnes(t *testing.T) {
 	w.finish()
 }
 
-// The sites sweep their tombstones at different times, and settle dots only some of the time.
+// storyOfLevels lets the first site change its level now and then. The sites sweep their tombstones at different times, and settle dots
+// only some of the time.
+func storyOfLevels(w *world, isBelow *bool) {
+	from, busy := w.someCommands(), 1+w.random.IntN(4)
+	if w.random.IntN(5) == 0 {
+		from = documentCommands
+	}
+	for range 300 {
+		switch n := w.random.IntN(80); {
+		case n == 0:
+			*isBelow = !*isBelow
+			w.sites[0].restart(0)
+		case n < 4:
+			w.expireAll()
+			w.agree()
+		case n/10 < busy:
+			w.work(from)
+		default:
+			w.weather()
+		}
+	}
+	w.expireAll()
+	w.end()
+}
+
 func TestSitesAgreeWhileAnOlderOneComesAndGoes(t *testing.T) {
 	eachStory(t, storyKeys, func(w *world) {
 		w.olderLevel = topology.LevelSketches
-		from, busy := w.someCommands(), 1+w.random.IntN(4)
-		if w.random.IntN(5) == 0 {
-			from = documentCommands
-		}
-		for range 300 {
-			switch n := w.random.IntN(80); {
-			case n == 0:
-				s := w.sites[0]
-				s.isOlder = !s.isOlder
-				s.restart(0)
-			case n < 4:
-				w.expireAll()
-				w.agree()
-			case n/10 < busy:
-				w.work(from)
-			default:
-				w.weather()
-			}
-		}
-		w.expireAll()
-		w.end()
+		storyOfLevels(w, &w.sites[0].isOlder)
 	})
+}
+
+func TestSitesAgreeWhileALevelIsHeldAndReleased(t *testing.T) {
+	eachStory(t, storyKeys, func(w *world) {
+		w.sites[0].isHeld = true
+		w.sites[0].restart(0)
+		storyOfLevels(w, &w.sites[0].isHeld)
+	})
+}
+
+// The report overtakes the change, so site 1 raises its floor before it has widened its vector.
+func TestHeldSiteTakesAFloorThatArrivesWidened(t *testing.T) {
+	w := newWorld(t, 1, 2, "k", "{k}l")
+	server, held := w.sites[0], w.sites[1]
+	held.isHeld = true
+	held.restart(0)
+	w.exchange(server, held)
+	held.do("SET", "k", "a")
+	w.carry(server, held, stepReport|stepHear)
+	w.carry(held, server, stepGather|stepTake)
+	for range 2 {
+		server.advance(true)
+	}
+	w.tells("1 SET {k}l b; sync; k = a; {k}l = b")
+	w.finish()
 }
 
 // Each site has settled values that the other has never seen.

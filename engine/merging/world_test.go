@@ -101,6 +101,8 @@ type site struct {
 	firstRelease bool
 	// isOlder makes the site's links those of a release with the world's olderLevel.
 	isOlder bool
+	// isHeld makes the site a cluster that cannot rise to dotsLevel. Its ends of a link still hear the other site's level.
+	isHeld bool
 
 	mu      sync.Mutex
 	records [][]effect.Effect
@@ -170,7 +172,15 @@ func (s *site) tellOfPeers() {
 			}
 		}
 		b.SetPeers(peers)
+		b.SetOwnLevel(s.ownLevel())
 	})
+}
+
+func (s *site) ownLevel() int {
+	if s.isHeld {
+		return dotsLevel - 1
+	}
+	return topology.Level
 }
 
 // start makes an engine with some number of shards of the records, and lets before change it before it is a site.
@@ -376,16 +386,18 @@ func (w *world) connect(from, to *site) []*link {
 		return links
 	}
 	var links []*link
-	level := topology.Level
-	if from.isOlder || to.isOlder {
-		level = max(w.olderLevel, topology.LevelFirst)
+	namedBy := func(s *site) int {
+		if from.isOlder || to.isOlder {
+			return max(w.olderLevel, topology.LevelFirst)
+		}
+		return s.ownLevel()
 	}
 	for _, a := range from.books {
 		for _, b := range to.books {
 			if shared := a.owned.And(b.owned); !shared.IsEmpty() {
 				l := new(link)
-				under(a, func() { l.outlet = a.NewOutlet(to.number, level, shared, func() {}) })
-				under(b, func() { l.inlet = b.NewInlet(from.number, level, shared) })
+				under(a, func() { l.outlet = a.NewOutlet(to.number, namedBy(to), shared, func() {}) })
+				under(b, func() { l.inlet = b.NewInlet(from.number, namedBy(from), shared) })
 				links = append(links, l)
 			}
 		}

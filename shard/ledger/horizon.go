@@ -24,6 +24,15 @@ func (h *Horizon) Raise(other Horizon) (risen bool) {
 	return true
 }
 
+// Narrow undoes the widening of a horizon that a site has seen: it leaves out what the spans have gained. A horizon that the site
+// would lack even if its own vector were widened stays as it is.
+func (h *Horizon) Narrow(seen Vector) {
+	wide := slices.Clone(seen)
+	if wide.Widen(); wide.Covers(h.Floor) {
+		h.Settled, h.Floor = h.Settled.Intersection(seen), h.Floor.Intersection(seen)
+	}
+}
+
 // A Report says how far a site is in a partition.
 type Report struct {
 	Site uint8
