@@ -15,6 +15,7 @@ import (
 	"hyperkv/engine/merging"
 	"hyperkv/internal/clock"
 	"hyperkv/internal/topology"
+	"hyperkv/shard"
 )
 
 // A link is a connection between a desk and one at another site. Who has made it sends a merging.PartitionSet, and is
@@ -244,26 +245,41 @@ func (l *link) pace(frameBytes int) (err error) {
 	return err
 }
 
+// takeFrame checks a frame, fetches the values that it needs, and merges it. The sender cannot know how large those are here, so a frame whose
+// values do not fit into memory together is taken in halves.
 func (l *link) takeFrame(in *merging.Inlet, frame []byte) error {
-	d := l.desk
+	d, set := l.desk, l.desk.shard.Set()
 	err := in.Check(frame)
 	if err == nil {
 		err = l.pace(len(frame))
 	}
+	if err == nil {
+		err = d.site.engine.AwaitWrite(l.reach, engine.PendingWrite{By: engine.WriterSite, Shards: set.Shards[d.shard.Index:][:1], Bytes: len(frame)})
+	}
+	var needs shard.Needs
+	if err == nil && in.MayNeedDisk() {
+		err = d.do(func(*merging.Book) { needs = in.Needs(frame) })
+	}
 	if err != nil {
 		return err
 	}
-	set := d.shard.Set()
-	write := engine.PendingWrite{By: engine.WriterSite, Shards: set.Shards[d.shard.Index:][:1], Bytes: len(frame)}
-	if err := d.site.engine.AwaitWrite(l.reach, write); err != nil {
+	if needs == nil {
+		return l.mergeFrame(in, frame)
+	}
+	first, second := in.Halves(frame)
+	lease, tooMuch := set.Fetch(needs, first != nil)
+	if tooMuch == nil {
+		defer lease.End()
+		return l.mergeFrame(in, frame)
+	}
+	if err := l.takeFrame(in, first); err != nil {
 		return err
 	}
-	if in.NeedsOwn() {
-		if ended := d.do(func(*merging.Book) { in.AddOwnNeeds() }); ended != nil {
-			return ended
-		}
-	}
-	defer set.Lease(in.Needs()).End()
+	return l.takeFrame(in, second)
+}
+
+func (l *link) mergeFrame(in *merging.Inlet, frame []byte) (err error) {
+	d := l.desk
 	var millis int64
 	take := func() {
 		if d.book == nil {
@@ -372,9 +388,7 @@ func (l *link) giveChanges(partitions merging.PartitionSet) {
 		}
 		return err
 	})
-	if errors.Is(err, merging.ErrOverflow) { // the other site only sees that the link ends
-		d.site.log.Warn("a link begins again", "site", l.conn.Site, "err", err)
-	} else if errors.Is(err, merging.ErrOutdatedConversion) {
+	if errors.Is(err, merging.ErrOutdatedConversion) {
 		d.site.refuseAsOutdated(fmt.Errorf("site %d is sent nothing: %w", l.conn.Site, err))
 	}
 }
@@ -437,7 +451,7 @@ func (l *link) giveFrame(out *merging.Outlet, frame *[]byte, keptBytes int, buff
 		ended := l.desk.do(func(*merging.Book) {
 			if shrunk = long.crowded(maxMemory); shrunk == nil { // many links may have waited for their turns
 				repeatFairly(time.Since(asked), func() bool {
-					*frame, more, err = out.Gather(*frame)
+					*frame, more = out.Gather(*frame)
 					return more && len(*frame) == 0 && out.Needs() == nil
 				})
 				end = long.add(len(*frame) - keptBytes)
@@ -450,7 +464,7 @@ func (l *link) giveFrame(out *merging.Outlet, frame *[]byte, keptBytes int, buff
 	if shrunk != nil {
 		return true, awaitClosed(l.ctx, shrunk)
 	}
-	if err == nil && len(*frame) > 0 {
+	if len(*frame) > 0 {
 		err = l.send(*frame, buffers)
 	}
 	end()

@@ -41,6 +41,8 @@ type Book struct {
 	ignoresLateWrites bool
 	// neverDirect has all keys merged, without direct.go. Only tests set it, to compare the two.
 	neverDirect bool
+	// removesUnread treats values in memory like those on disk in direct.go. Only tests set it.
+	removesUnread bool
 	// During a step of a Digester, sumsJournals adds journals to the sums of keys, or sumsAsOlder makes those the sums of a site below dotsLevel.
 	sumsJournals, sumsAsOlder bool
 	// waveBytes replaces the bound of waves.go unless it is 0. Only tests set it, to have waves with few keys.

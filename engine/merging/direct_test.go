@@ -24,7 +24,8 @@ func (w *world) state() (lines []string) {
 // Two worlds live the same story, one without direct.go. The commands that a merge runs make its events, and end a WATCH.
 func TestDirectApplyEqualsMerge(t *testing.T) {
 	from := strings.Split("SET K M,SET K M,SET K N,SET K N PX T,SET K M PX T,SET K M KEEPTTL,MSET K N L M,APPEND K N,INCR K,DEL K,"+
-		"PEXPIRE K T,PERSIST K,SADD K M,HINCRBY K M N,PFADD K M,RENAME K L", ",")
+		"PEXPIRE K T,PERSIST K,SADD K M,HINCRBY K M N,PFADD K M,RENAME K L,DEL K L,RPUSH K M,ZADD K N M,HSET K M N,HPEXPIRE K T FIELDS 1 M,"+
+		"XADD K * M N,XGROUP CREATE K M 0 MKSTREAM,JSON.SET K . [1],BF.ADD K M,CMS.INITBYDIM K 2 2", ",")
 	for seed := *firstStory; seed < *firstStory+*stories/2; seed++ {
 		var worlds [2]*world
 		for i := range worlds {
@@ -35,6 +36,9 @@ func TestDirectApplyEqualsMerge(t *testing.T) {
 		for range 200 {
 			for _, s := range merged.sites { // each time, because sites restart
 				s.each(func(b *Book) { b.neverDirect = true })
+			}
+			for _, s := range direct.sites {
+				s.each(func(b *Book) { b.removesUnread = true })
 			}
 			for _, w := range worlds {
 				switch n := w.random.IntN(20); { // no scripts: whether a script restarts, and takes more dots, depends on timing

@@ -2,9 +2,11 @@ package merging
 
 import (
 	"bytes"
+	"slices"
 
 	"hyperkv/shard"
 	"hyperkv/shard/keyspace"
+	"hyperkv/shard/ledger"
 )
 
 // With a storage backend, each end of a link names the keys that it is about to read, and whoever carries its frames
@@ -66,20 +68,55 @@ func (o *Outlet) eachRead(number int, visit func(named)) {
 	}
 }
 
-// Needs are the keys of the frame that has passed Check last, where values may be on disk.
-func (in *Inlet) Needs() shard.Needs { return in.checked.needs }
+// MayNeedDisk reports whether the frame that has passed Check last may read values that are on disk. It needs no turn.
+func (in *Inlet) MayNeedDisk() bool {
+	return len(in.checked.whole) > 0 || in.checked.needs != nil && !in.book.shard.Set().InMemory(in.checked.needs)
+}
 
-// NeedsOwn says that those are not all yet: a partition that comes whole is joined with all keys that it has here.
-// It needs no turn.
-func (in *Inlet) NeedsOwn() bool { return len(in.checked.whole) > 0 }
-
-// AddOwnNeeds adds these keys to Needs.
-func (in *Inlet) AddOwnNeeds() {
+// Needs returns the keys whose values that frame reads. A partition that comes whole is joined with all keys that it has here. It is called once.
+func (in *Inlet) Needs(frame []byte) shard.Needs {
+	b := in.book
 	for _, whole := range in.checked.whole {
 		for n := range in.keys.each(whole.partition, whole.ranges) {
-			in.checked.needs.Add(in.book.shard.Set(), n.database, bytes.Clone(n.key))
+			in.checked.needs.Add(b.shard.Set(), n.database, bytes.Clone(n.key))
 		}
 	}
+	if in.checked.needs == nil {
+		return nil
+	}
+	needs := make(shard.Needs, len(in.checked.needs))
+	needs[b.shard.Index] = in.valuesToRead(frame)
+	return needs.Clone()
+}
+
+// valuesToRead leaves out the needs of keys whose changes do not read them: see direct.go.
+func (in *Inlet) valuesToRead(frame []byte) (needs []shard.Need) {
+	b, m, all := in.book, &in.message, in.checked.needs[in.book.shard.Index]
+	isOnDisk := func(n shard.Need) bool { return b.openHashed(n.Database, n.Key, n.Hash, nil).isOnDisk() }
+	if in.level < dotsLevel || len(all) < len(in.checked.keys) || !slices.ContainsFunc(all, isOnDisk) {
+		return all
+	}
+	r := ledger.Reader{Bytes: frame}
+	for r.Word(); r.More(); {
+		m.read(&r)
+		p := b.partitions[m.partition]
+		for x := (meeting{Meeting: in.meet(p)}); m.hasKeys() && in.key.read(&r); all = all[1:] {
+			k := b.openHashed(in.key.database, in.key.key, in.key.hash, p)
+			if in.meetKey(k, &x); m.kind == kindWhole || k.readsValue(&in.key, &x) {
+				needs = append(needs, all[0])
+			}
+		}
+	}
+	return append(needs, all...)
+}
+
+// Halves divides the frame that has passed Check last between two of its messages. They are nil if it has only one.
+func (in *Inlet) Halves(frame []byte) (first, second []byte) {
+	at := in.checked.middle
+	if at == 0 {
+		return nil, nil
+	}
+	return frame[:at], slices.Concat(frame[:tokenBytes], frame[at:])
 }
 
 // shallowEntry is the data under a name, or its stub.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"hyperkv/internal/accounts"
+	"hyperkv/shard"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -158,6 +159,9 @@ func (k *key) replacedBytes(theirs *keyMessage) (bytes int) {
 
 // shownBytes is the size of the key's data, or of its piece, as valueBytes counts it.
 func (k *key) shownBytes() (bytes int) {
+	if k.isOnDisk() && k.piece == (piece{}) {
+		return shard.WholeBytes(k.shallowEntry())
+	}
 	if e := k.entry(); typeOf(e) == object.String {
 		return 1 + len(k.name) + e.StringLen()
 	}

@@ -63,6 +63,8 @@ type Inlet struct {
 		// noRoom is why the disk cannot take so many bytes of values, nil as a rule, and noMemory is the same for memory. See full.go.
 		noRoom, noMemory error
 		frameBytes       int
+		// middle is where the first message of the frame's second half begins, or else the last. It is 0 if there is only one.
+		middle int
 	}
 	taken int // of these
 }
@@ -136,7 +138,7 @@ func (in *Inlet) searchOn(dst []byte) []byte {
 		in.search = in.missed.nextWhole()
 	}
 	more := in.search.step(in.book, &in.keys, nil)
-	if in.missed.trim(in.search, &in.search.whole, &in.keys, bytesMax); !more {
+	if in.missed.trim(&in.search.whole, &in.keys, bytesMax); !more {
 		for number := range in.search.whole.All {
 			dst = in.appendWant(dst, number)
 		}
@@ -158,9 +160,12 @@ func (in *Inlet) Check(frame []byte) error {
 	in.checked.noRoom, in.checked.frameBytes = in.book.engine.VolumeRefusal(len(frame)), len(frame)
 	in.checked.noMemory = in.book.engine.PeerMemoryRefusal(len(frame))
 	in.checked.needs.Reset()
-	in.checked.whole = in.checked.whole[:0]
+	in.checked.whole, in.checked.middle = in.checked.whole[:0], 0
 	names := 0
 	for r.Word(); r.More(); {
+		if at := len(frame) - len(r.Bytes); at > tokenBytes && in.checked.middle < len(frame)/2 {
+			in.checked.middle = at
+		}
 		m.read(&r)
 		r.Require(in.partitions.Has(m.partition))
 		if whole := (wholeRanges{m.partition, m.ranges}); m.kind == kindWhole && in.book.mayReadDisk() && r.Err() == nil && !slices.Contains(in.checked.whole, whole) {
@@ -199,7 +204,7 @@ func (in *Inlet) Take(frame []byte) (millis int64, err error) {
 	c := &b.runner
 	c.BeginClient(&b.client, &b.reply)
 	c.MakeRoom()
-	in.loadNeeds()
+	in.loadNeeds(frame)
 	b.sender, in.taken = in.site, 0
 	r := ledger.Reader{Bytes: frame}
 	for token := r.Word(); r.More() && err == nil; {

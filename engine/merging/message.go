@@ -49,6 +49,8 @@ const (
 	kindReportAhead
 )
 
+const tokenBytes = 8
+
 const (
 	endOfKeys = iota
 	someMembers

@@ -29,6 +29,7 @@ type Outlet struct {
 	changed  roll
 	search   *search
 	searched int   // bytes that searches have put on the roll
+	stepTick int   // when the search has last taken a step
 	asked    waves // whole, and not searched for yet
 	unlisted waves // see unlisted.go
 	// listingTick is when the last search for those has begun, and nextListingTick until when the next one waits.
@@ -38,9 +39,8 @@ type Outlet struct {
 	transfers bool // see Transfers
 	// isInsideKey is that of IsInsideKey.
 	isInsideKey bool
-	// backlogBytes is how much else the roll may have at a tick. With more, overflow ends the link.
+	// backlogBytes is how much the roll may have at a tick, beside what was searched: see limitRoll.
 	backlogBytes int
-	overflow     bool
 	due          []int        // partitions of which there is something to say
 	isDue        PartitionSet // the same
 	// sorted is how many of due keep their places until they are sent, so that no partition waits for ever.
@@ -94,61 +94,8 @@ func (to *peer) skipped() ledger.Vector {
 	return to.seen
 }
 
-// A search puts on a roll what the ledger has of some partitions, and of those that are wanted whole also the data.
-type search struct {
-	partitions, whole PartitionSet
-	ledger            ledgerWalk
-	data              dataWalk
-	// Of a whole partition it takes the ranges before to that the outlet's pass has yet to send. outlet is nil unless an outlet searches for whole partitions.
-	to     int
-	outlet *Outlet
-}
-
-func (s *search) from(partition int) int {
-	if s.outlet == nil {
-		return 0
-	}
-	return s.outlet.peers[partition].step.From.Range
-}
-
-// addWhole puts a key of a whole partition on the roll.
-func (s *search) addWhole(r *roll, partition, database int, key []byte) {
-	if hash := shard.Hash(key); s.from(partition) <= ledger.RangeOf(hash) && ledger.RangeOf(hash) < s.to {
-		r.addHashed(partition, &named{database: database, key: key}, hash)
-	}
-}
-
-// step says whether there is more to do. lacks says for which dots a note is to be on the roll.
-func (s *search) step(b *Book, r *roll, lacks func(partition int, d ledger.Dot) bool) (more bool) {
-	s.ledger.readsClears = !s.partitions.IsEmpty()
-	s.data.skipped = b.owned.Without(s.whole)
-	s.ledger.skipped = s.data.skipped.Without(s.partitions)
-	more = s.ledger.step(b, func(p *partition, n *noted) {
-		switch {
-		case s.whole.Has(p.number):
-			if n.member != nil || !ledger.Any(n.head.Text.Writes, ledger.Shown) { // the walk of the data finds that
-				s.addWhole(r, p.number, n.database, n.key)
-			}
-		case s.partitions.Has(p.number):
-			for d := range n.dots {
-				if n.dot = d; lacks(p.number, d) && (n.member == nil || !slices.Contains(n.head.Clears, d)) { // all members follow a clear
-					r.add(p.number, n.named)
-				}
-			}
-		}
-	})
-	return more || !s.whole.IsEmpty() && s.data.step(b, func(p *partition, database int, key []byte) {
-		if s.whole.Has(p.number) {
-			s.addWhole(r, p.number, database, key)
-		}
-	})
-}
-
-// Why a link cannot go on. Another one can.
-var (
-	ErrOverflow = errors.New("more has changed than site_backlog or max_memory allows to wait")
-	ErrStale    = errors.New("it has sent changes that were made without tombstones that are collected here")
-)
+// ErrStale is why a link cannot go on. Another one can.
+var ErrStale = errors.New("it has sent changes that were made without tombstones that are collected here")
 
 // NewOutlet makes one for some of the Book's partitions, and a site that has named a feature level. wake says that Gather may have
 // something; it is called under the turn, and must not block.
@@ -177,7 +124,7 @@ const sentParts = 4
 
 // note puts a name on the roll. hash is that of its key.
 func (o *Outlet) note(number int, n *named, hash uint64, own bool) {
-	if !o.partitions.Has(number) || o.unlisted.waiting.Has(number) || o.overflow || o.asked.waiting.Has(number) && o.peers[number].step.From.IsZero() {
+	if !o.partitions.Has(number) || o.unlisted.waiting.Has(number) || o.asked.waiting.Has(number) || !o.peers[number].lists(hash) {
 		return
 	}
 	if !own {
@@ -186,6 +133,7 @@ func (o *Outlet) note(number int, n *named, hash uint64, own bool) {
 		case to.seen.Has(n.dot):
 			return
 		case p.awaited != nil && p.floorAhead.Has(n.dot):
+			to.step = ledger.Ranges{}
 			o.unlist(number)
 			return
 		}
@@ -219,15 +167,11 @@ func (o *Outlet) Hear(frame []byte) error {
 			break
 		}
 		if kind == kindWant || kind == kindWantInSteps {
-			if to.wanted, to.searched, to.step, to.wish = true, false, (ledger.Ranges{}), 0; kind == kindWantInSteps {
+			if to.wanted, to.step, to.wish = true, (ledger.Ranges{}), 0; kind == kindWantInSteps {
 				to.wish = wish(r.Number(math.MaxUint16))
 			}
-			if o.leaveWave(to); o.search != nil { // which leaves out what was sent
-				o.search.whole.Remove(number)
-				o.search.partitions.Remove(number)
-			}
 			o.unlisted.waiting.Remove(number)
-			o.asked.waiting.Add(number)
+			o.unlist(number)
 			o.wake()
 			continue
 		}
@@ -275,11 +219,7 @@ func (o *Outlet) tick() {
 		return
 	}
 	o.countSilence()
-	if (o.search == nil || o.isSilent()) && o.changed.bytes > o.backlogBytes+o.searched {
-		o.overflow, o.changed = true, roll{}
-		o.wake()
-	}
-	if o.search == nil && o.mayList() {
+	if o.limitRoll(); o.search == nil && o.awaitsSearch() {
 		o.wake()
 	}
 	for number := range o.partitions.All {
@@ -305,21 +245,18 @@ func (o *Outlet) tick() {
 
 // Gather appends a frame if there is something to send, and says whether it is to be called again without a wake.
 // It stops before a partition whose values are on disk, and sends that the next time: see Needs.
-func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
+func (o *Outlet) Gather(dst []byte) (frame []byte, more bool) {
 	fetched := o.fetched
 	o.needs, o.fetched = nil, 0
-	if o.overflow {
-		return dst, false, ErrOverflow
-	}
-	if !o.heard || o.holdsBack() {
-		return dst, false, nil
+	if !o.heard || !o.isListing() && o.holdsBack() {
+		return dst, false
 	}
 	defer func() {
 		o.transfers = o.wave > 0 || o.book.mayReadDisk() && slices.ContainsFunc(o.due, o.isInPass) || !o.asked.waiting.IsEmpty() || o.search != nil && !o.search.whole.IsEmpty()
 		o.isInsideKey = len(o.due) > 0 && o.staysWith(o.due[0])
 	}()
-	if o.searchOn() && !o.search.partitions.IsEmpty() {
-		return dst, true, nil
+	if o.searchOn(); o.isListing() {
+		return dst, true
 	}
 	frame = binary.LittleEndian.AppendUint64(dst, o.book.token)
 	empty, done := len(frame), 0
@@ -353,44 +290,7 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool, err error) {
 		frame = dst
 	}
 	o.searched = min(o.searched, o.changed.bytes)
-	return frame, len(o.due) > 0 || o.search != nil || !o.asked.waiting.IsEmpty() || o.mayList(), nil
-}
-
-// searchOn takes a step of the search that is needed, and says whether there is more of it.
-func (o *Outlet) searchOn() (more bool) {
-	if o.search == nil {
-		o.search = o.nextListing()
-	}
-	if o.search == nil {
-		if o.wave > 0 || o.asked.waiting.IsEmpty() {
-			return false
-		}
-		o.search = o.asked.nextWhole()
-		o.search.outlet = o
-	}
-	before := o.changed.bytes
-	more = o.search.step(o.book, &o.changed, func(number int, d ledger.Dot) bool { // a peer gets no changes until it has the floor
-		return !o.peers[number].seen.Has(d) && !o.book.partitions[number].horizon.Floor.Has(d)
-	})
-	if o.changed.bytes > before {
-		o.book.catchUp()
-	}
-	o.asked.trim(o.search, &o.search.whole, &o.changed, o.book.waveBytesFor(o.partitions))
-	o.unlisted.trim(o.search, &o.search.partitions, &o.changed, o.book.waveBytesFor(o.partitions))
-	o.narrow(o.search)
-	if o.searched = max(o.searched+o.changed.bytes-before, 0); !more {
-		o.wave += o.search.whole.Len()
-		if o.search.outlet == nil {
-			o.endListing()
-		}
-		for number := range o.search.whole.All {
-			to := o.peers[number]
-			to.searched, to.searchedTo, to.inWave = true, o.search.to, true
-			o.makeDue(number)
-		}
-		o.search = nil
-	}
-	return more
+	return frame, len(o.due) > 0 || o.search != nil || o.awaitsSearch()
 }
 
 // nextKind is that of the message which is due of a partition, 0 for none. A digest may follow one with keys.

@@ -32,8 +32,7 @@ type pass struct {
 	// step has the ranges of the next step. Its To is zero until that is planned.
 	step ledger.Ranges
 	wish wish
-	// searchedTo is the range before which the roll has the names of a whole partition. See waves.go.
-	searchedTo int
+	listing
 	// began is the vector of the first step, and beganTick its time.
 	began     ledger.Vector
 	beganTick int
@@ -70,18 +69,15 @@ func (b *Book) atomicLoad() int {
 func (o *Outlet) plan(number int) {
 	p, to := o.book.partitions[number], o.peers[number]
 	if kind := o.nextKind(p); kind != kindChanges && kind != kindWhole {
-		if !to.wanted {
-			to.step = ledger.Ranges{}
+		if !to.wanted && !o.unlisted.waiting.Has(number) {
+			o.endPass(number)
 		}
 		return
 	}
 	if to.step.To.IsZero() {
 		to.step.To = ledger.End
 	}
-	if to.searched {
-		to.step.To = earlier(to.step.To, ledger.Bound{Range: to.searchedTo})
-	}
-	if o.level < dotsLevel {
+	if to.step.To = earlier(to.step.To, ledger.Bound{Range: to.listing.to()}); o.level < dotsLevel {
 		return
 	}
 	if most := to.wish.rangesMax(); most > 0 {
@@ -187,12 +183,11 @@ func (o *Outlet) sayStep(dst []byte, kind byte, p *partition, to *peer) []byte {
 	o.noteGathered()
 	if to.step = (ledger.Ranges{From: step.To}); step.To.Range == ledger.RangeCount {
 		to.seen.AddAll(to.began)
-		to.wanted, to.searched, to.relays, to.step, to.wish = false, false, false, ledger.Ranges{}, 0
+		to.wanted, to.searched, to.relays, to.wish = false, false, false, 0
 		o.leaveWave(to)
-	} else if to.searched && step.To.Range == to.searchedTo {
-		to.searched = false
-		o.asked.waiting.Add(p.number)
-		o.leaveWave(to)
+		o.endPass(p.number)
+	} else if step.To.Range == to.listing.to() {
+		o.unlist(p.number)
 	}
 	if !step.IsAll() {
 		o.makeDue(p.number)

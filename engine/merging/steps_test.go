@@ -336,6 +336,53 @@ func TestNamesOfOnePartitionComeInWaves(t *testing.T) {
 	w.close()
 }
 
+func TestBacklogOfOnePartitionIsListedInWaves(t *testing.T) {
+	const keys = 3000
+	w := hotWorld(t, 2)
+	one, two := w.sites[0], w.sites[1]
+	one.each(func(b *Book) { b.waveBytes = 1 })
+	for i := range keys {
+		one.ask("SADD", hotKey(i), hotValue)
+	}
+	for steps := 0; two.ask("DBSIZE") != strconv.Itoa(keys); steps++ {
+		if w.step(one, two); one.rollBytes() > keys*len(hotValue)/10 || steps > 10_000 {
+			w.fail("after %d steps, %d bytes of names wait", steps, one.rollBytes())
+		}
+	}
+	w.endHot()
+}
+
+// Between any two frames, clients write more than may wait. A pass that began again would never reach the last keys.
+func TestPassGoesOnWhenTheRollIsOverItsBound(t *testing.T) {
+	const keys = 300
+	for _, isWhole := range []bool{false, true} {
+		w := hotWorld(t, 1)
+		one := w.sites[0]
+		if one.fillHot(keys); isWhole {
+			w.settle(one)
+		}
+		two := w.addSite()
+		w.backlog = 100
+		for steps := 0; two.ask("DBSIZE") != strconv.Itoa(keys); steps++ {
+			if w.step(one, two); steps > 10_000 {
+				w.fail("site 2 has %s keys", two.ask("DBSIZE"))
+			}
+			if !w.connect(one, two)[0].outlet.isListing() {
+				for i := range keys {
+					one.ask("SET", hotKey(i), hotValue+strconv.Itoa(steps))
+				}
+			}
+		}
+		w.exchange(one, two)
+		for i := range keys {
+			if got, want := two.ask("GET", hotKey(i)), one.ask("GET", hotKey(i)); got != want {
+				w.fail("key %d ends with %q, want %q", i, got[len(hotValue):], want[len(hotValue):])
+			}
+		}
+		w.endHot()
+	}
+}
+
 func TestBacklogIsListedInWaves(t *testing.T) {
 	const bound, keys = 8 << 10, 3000
 	var tags []string

@@ -7,13 +7,33 @@ import "hyperkv/shard/ledger"
 //
 //   - when the link begins;
 //   - when it arrives whole, and the peer lacks its floor too;
-//   - when the changes of other sites, which are only passed on if they do not arrive otherwise, take too much of the roll.
+//   - when the changes of other sites, which are only passed on if they do not arrive otherwise, take too much of the roll;
+//   - when the roll is over its bound;
+//   - when a pass (steps.go) has come to the end of the ranges that were listed.
+//
+// A pass goes on where it was, however fast clients write. Its later searches leave out the ranges that it has sent, so one more
+// search follows the pass.
+
+// A listing is the ranges of a partition of which the roll has all names, unless the partition is unlisted. The zero value has all ranges.
+type listing struct {
+	from, leftOut int
+	// isResumed says that it has begun in the middle of a pass.
+	isResumed bool
+}
+
+// to is the range before which the listing ends.
+func (l listing) to() int { return ledger.RangeCount - l.leftOut }
+
+// lists reports whether the range of a key with a hash is among them.
+func (l listing) lists(hash uint64) bool {
+	return l.from <= ledger.RangeOf(hash) && ledger.RangeOf(hash) < l.to()
+}
 
 // nextListing begins the search for a wave of unlisted partitions. It returns nil if none is due.
 func (o *Outlet) nextListing() *search {
 	var lacking PartitionSet
 	for number := range o.listable().All {
-		if o.peerLacks(number) {
+		if o.peerLacks(number) || o.isInPass(number) {
 			lacking.Add(number)
 		} else {
 			o.unlisted.waiting.Remove(number)
@@ -34,14 +54,6 @@ func (o *Outlet) peerLacks(number int) bool {
 // While transfers go on, partitions become listable a few at a time, and each search walks all of the ledger. So the next one waits
 // listingRestTimes as long as the last has taken.
 const listingRestTimes = 8
-
-// endListing is called when a search for unlisted partitions is over.
-func (o *Outlet) endListing() {
-	o.nextListingTick = o.book.ticks + listingRestTimes*(o.book.ticks-o.listingTick)
-	for number := range o.search.partitions.All {
-		o.makeDue(number)
-	}
-}
 
 func (o *Outlet) mayList() bool { return o.listable() != PartitionSet{} }
 
@@ -75,11 +87,40 @@ func (o *Outlet) unlistRelayed(number int) {
 	}
 }
 
+// limitRoll is called at each tick. A search that advances keeps to its own bound.
+func (o *Outlet) limitRoll() {
+	if o.changed.bytes <= o.backlogBytes+o.searched || o.search != nil && o.book.ticks-o.stepTick < holdBackTicks {
+		return
+	}
+	for number := range o.partitions.All {
+		if o.changed.bytesOf(number) > 0 {
+			o.unlist(number)
+		}
+	}
+	o.searched = 0
+}
+
+// unlist takes the names of a partition off the roll. The next search begins at the next step of its pass.
 func (o *Outlet) unlist(number int) {
+	to := o.peers[number]
 	o.changed.remove(number, ledger.AllRanges)
-	o.unlisted.waiting.Add(number)
-	o.peers[number].step = ledger.Ranges{}
-	if o.search != nil {
+	to.searched, to.step.To, to.listing = false, ledger.Bound{}, listing{from: to.step.From.Range, isResumed: o.isInPass(number)}
+	if o.leaveWave(to); o.search != nil {
+		o.search.whole.Remove(number)
 		o.search.partitions.Remove(number)
+	}
+	if to.wanted {
+		o.asked.waiting.Add(number)
+	} else {
+		o.unlisted.waiting.Add(number)
+	}
+}
+
+// endPass follows the last step of a pass, or gives the pass up.
+func (o *Outlet) endPass(number int) {
+	to := o.peers[number]
+	wasInPass := o.isInPass(number)
+	if to.step = (ledger.Ranges{}); to.listing != (listing{}) && (wasInPass || !o.peerLacks(number)) {
+		o.unlist(number)
 	}
 }

@@ -108,13 +108,13 @@ func (u unreadableKeys) has(k *key) bool {
 }
 
 // loadNeeds loads what the lease of a frame has left on disk, and notes the keys for which that fails.
-func (in *Inlet) loadNeeds() {
+func (in *Inlet) loadNeeds(frame []byte) {
 	b := in.book
 	in.unreadable, in.paged = nil, PartitionSet{}
 	if in.checked.needs == nil {
 		return
 	}
-	for _, n := range in.checked.needs[b.shard.Index] {
+	for _, n := range in.valuesToRead(frame) {
 		k := b.openHashed(n.Database, n.Key, n.Hash, b.partitionOf(n.Key))
 		if k.loadPortion(n.Portion(), nil) != nil {
 			in.unreadable.add(k)
@@ -172,13 +172,8 @@ func (in *Inlet) mergeOrReplace(k *key, theirs *keyMessage, x meeting) {
 			return
 		}
 		k.log.Warn("a key whose value cannot be read is replaced by that of another site", "database", k.database, "key", shortName(k.name), "site", in.site)
-		k.loadHead()
-		k.unpackHead()
-		k.dropPack()
-		k.merger.Run(wordDel)
-		for _, table := range []int{headsTable, membersTable, positionsTable} {
-			k.drop(table)
-		}
+		k.discardValue()
+		k.drop(headsTable)
 		k.headLoaded, k.partition.repair = false, pacing{}
 		x.Mine, x.healing, x.keepsOwn, x.rejoin = nil, false, false, rejoinOf(nil, k.partition, &in.message)
 	}

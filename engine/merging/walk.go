@@ -22,19 +22,20 @@ type scan struct {
 	bytes    []byte
 	// repeats says that some keys may have come twice.
 	repeats bool
-	// skipped are the partitions whose keys are passed over.
-	skipped PartitionSet
+	// wants chooses the keys, nil all. It may come to want fewer.
+	wants func(key []byte) bool
 }
+
+func (s *scan) skips(key []byte) bool { return s.wants != nil && !s.wants(key) }
 
 // next has the next keys, and says whether they are the last.
 func (s *scan) next(b *Book, also func(e keyspace.Entry) (wanted bool)) (last bool) {
 	s.keys, s.bytes = s.keys[:0], s.bytes[:0]
 	db := b.reader.DBAt(s.database)
 	s.repeats = s.repeats || db.ScanRepeats(b.shard, s.cursor)
-	skipsSome := !s.skipped.IsEmpty()
 	for met := 0; met < stepKeys && !last; met, last = met+1, s.cursor == 0 {
 		s.cursor = db.Scan(b.shard, s.cursor, func(e keyspace.Entry) {
-			if met++; skipsSome && s.skipped.Has(slot.PartitionOf(e.Key())) {
+			if met++; s.skips(e.Key()) {
 				return
 			}
 			if also == nil || also(e) {
@@ -161,7 +162,10 @@ func (w *ledgerWalk) stepHeads(b *Book, visit func(*partition, *noted)) {
 // stepMembers visits some of the last key, and says how many.
 func (w *ledgerWalk) stepMembers(b *Book, visit func(*partition, *noted)) (met int) {
 	n := &w.noted
-	n.key = w.keys[len(w.keys)-1]
+	if n.key = w.keys[len(w.keys)-1]; w.skips(n.key) {
+		w.keys, w.memberCursor = w.keys[:len(w.keys)-1], 0
+		return 0
+	}
 	k := b.open(n.database, n.key, b.partitions[slot.PartitionOf(n.key)])
 	var forgotten [][]byte
 	kept := false

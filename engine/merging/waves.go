@@ -46,10 +46,10 @@ func (w *waves) next(wave PartitionSet) PartitionSet {
 }
 
 // nextWhole begins the search for a wave of whole partitions.
-func (w *waves) nextWhole() *search { return &search{whole: w.next(w.waiting), to: ledger.RangeCount} }
+func (w *waves) nextWhole() *search { return &search{whole: w.next(w.waiting)} }
 
 // trim is step 2, for one of a search's two sets of partitions.
-func (w *waves) trim(s *search, wave *PartitionSet, r *roll, bytesMax int) {
+func (w *waves) trim(wave *PartitionSet, r *roll, bytesMax int) {
 	if bytesMax == 0 || r.bytes <= bytesMax {
 		return
 	}
@@ -60,28 +60,27 @@ func (w *waves) trim(s *search, wave *PartitionSet, r *roll, bytesMax int) {
 	if size := wave.Len(); bytes > bytesMax && size > 1 {
 		w.size = size / 2
 		for number := range wave.Without(wave.first(w.size)).All {
-			r.remove(number, ledger.Ranges{From: ledger.Bound{Range: s.from(number)}, To: ledger.End})
+			r.remove(number, ledger.AllRanges)
 			wave.Remove(number)
 			w.waiting.Add(number)
 		}
 	}
 }
 
-// narrow is the second part of step 2. Each wave walks all keys, so one partition may have the shares of all links.
+// narrow is the second part of step 2. Each wave walks all keys, so one partition may have the shares of all links. Changes that can
+// travel as one message are listed together.
 func (o *Outlet) narrow(s *search) {
-	bytesMax := cmp.Or(o.book.waveBytes, int(accounts.PeerNames.Of(o.book.engine.MaxMemory())))
-	if bytesMax == 0 || o.changed.bytes <= bytesMax || o.level < dotsLevel || s.whole.Len() != 1 {
+	wave, bytesMax := s.whole, cmp.Or(o.book.waveBytes, int(accounts.PeerNames.Of(o.book.engine.MaxMemory())))
+	if bytesMax > 0 && o.isListing() {
+		wave, bytesMax = s.partitions, max(bytesMax, o.book.atomicLoad())
+	}
+	if bytesMax == 0 || o.changed.bytes <= bytesMax || o.level < dotsLevel || wave.Len() != 1 {
 		return
 	}
-	for number := range s.whole.All {
-		ahead := ledger.Ranges{From: ledger.Bound{Range: s.from(number)}, To: ledger.End}
-		bytes := 0
-		for _, l := range o.changed.lists(number, ahead, false) {
-			bytes += len(l.names)
-		}
-		if bytes > bytesMax && s.to-ahead.From.Range > 1 {
-			s.to = (ahead.From.Range + s.to) / 2
-			o.changed.remove(number, ledger.Ranges{From: ledger.Bound{Range: s.to}, To: ledger.End})
+	for number := range wave.All {
+		for l := &o.peers[number].listing; o.changed.bytesOf(number) > bytesMax && l.to()-l.from > 1; {
+			l.leftOut += (l.to() - l.from) / 2
+			o.changed.remove(number, ledger.Ranges{From: ledger.Bound{Range: l.to()}, To: ledger.End})
 		}
 	}
 }

@@ -221,6 +221,7 @@ func (s *site) start(before func()) {
 			s.fail("open: %v", err)
 		}
 		s.books[sh.Index].ignoresLateWrites, s.books[sh.Index].waveBytes = s.firstRelease, s.waveBytes
+		s.books[sh.Index].removesUnread = s.number%2 == 0
 		s.books[sh.Index].atomicBytes, s.books[sh.Index].journalEntriesMax = s.atomicBytes, s.journalEntriesMax
 	}
 	s.tellOfPeers()
@@ -427,7 +428,7 @@ const (
 func (w *world) carry(from, to *site, steps int) (arrived bool) {
 	for _, l := range w.connect(from, to) {
 		took, err := l.carry(steps)
-		if arrived = arrived || took; err == ErrOverflow || err == ErrStale {
+		if arrived = arrived || took; err == ErrStale {
 			w.tell("link from %d to %d: %v", from.number, to.number, err)
 			w.cut(from, to)
 			return true
@@ -453,7 +454,7 @@ func (l *link) carry(steps int) (arrived bool, err error) {
 	}
 	for more := steps&stepGather != 0; more && err == nil; more = more && steps == allSteps {
 		var frame []byte
-		if under(l.outlet.book, func() { frame, more, err = l.outlet.Gather(nil) }); len(frame) > 0 {
+		if under(l.outlet.book, func() { frame, more = l.outlet.Gather(nil) }); len(frame) > 0 {
 			l.changes = append(l.changes, frame)
 		}
 	}

@@ -300,7 +300,7 @@ func ownKeys() []Key {
 		{Name: "site_tls", Section: secSites, Default: "no", Immutable: true, syntax: yesNo{},
 			Meaning: "Use mutual TLS between sites, with certificates signed by tls_ca."},
 		{Name: "site_backlog", Section: secSites, Default: "16mb", syntax: size{max: math.MaxInt32},
-			Meaning: "Maximum bytes of changed key names queued per link. A cache or a site with a storage backend also keeps the links to one peer within 1/16 of max_memory, or 4 MiB. On overflow, the link reconnects and scans the CRDT metadata."},
+			Meaning: "Maximum bytes of changed key names queued per link. A cache or a site with a storage backend also keeps the links to one peer within 1/16 of max_memory, or 4 MiB. On overflow, the link scans the CRDT metadata."},
 		{Name: "site_accept_copy", Section: secSites, Default: "no", Immutable: true, syntax: yesNo{},
 			Meaning: "Let a server become a site although its data is a copy of a site without CRDT metadata, such as a replica's backup or a former site. Its keys then replace those of the other sites."},
 		{Name: "peer_max_lag", Section: secSites, Default: "86400", syntax: fineSeconds,
