@@ -118,15 +118,18 @@ func (s *Shard) expireSlice() int64 {
 		s.steps.databases++
 		db := s.databases[number]
 		for db.Volatile() != 0 {
-			e := db.NextDue(due)
-			if !e.Exists() {
+			e, more := db.NextDue(due)
+			if !more {
 				break
 			}
-			if s.spares(e.Key()) {
-				return now + expireRetryMillis
+			if e.Exists() {
+				if s.spares(e.Key()) {
+					return now + expireRetryMillis
+				}
+				s.expire(number, Hash(e.Key()), e, now, nil)
+				removed++
 			}
-			s.expire(number, Hash(e.Key()), e, now, nil)
-			if removed++; removed%s.set.expiryBatch == 0 && clock.Monotonic()-start > expireSliceNanos {
+			if (!e.Exists() || removed%s.set.expiryBatch == 0) && clock.Monotonic()-start > expireSliceNanos {
 				s.set.LongAhead()
 				return now
 			}

@@ -49,6 +49,5 @@ func (d *DB) moveRecord(ref ds.Ref) {
 	size := from.r.size()
 	to := d.entry(d.records.Alloc(size))
 	copy(to.r.bytes(0, size), from.r.bytes(0, size))
-	at := from.r.deadline()
-	d.succeed(from.r.hash(), from, to, at, at)
+	d.succeed(from.r.hash(), from, to)
 }

@@ -9,7 +9,8 @@ import (
 	"hyperkv/shard/ds"
 )
 
-// deadlines orders the volatile keys of a database by (deadline, Ref).
+// deadlines orders the volatile keys of a database by (deadline, Ref). A key whose deadline was postponed is still filed under an earlier
+// one: see record.filedAt.
 //
 //	top                 nodes                      leaves: Refs, in no order
 //	┌─────────────┐     ┌───────────────────┐     ┌───────────────────────┐
@@ -221,12 +222,12 @@ func (t *deadlines) insert(at int64, ref ds.Ref, records *ds.Arena) {
 	}
 }
 
-// of is the deadline of a record that is in the order.
+// of is the time under which a record is in the order.
 func (t *deadlines) of(r record) int64 {
 	if t.members {
 		return r.memberDeadline()
 	}
-	return r.deadline()
+	return r.filedAt()
 }
 
 // order returns the entries of a leaf with their deadlines.

@@ -11,9 +11,11 @@ import (
 // popDue deletes what is due and returns how many that were.
 func (w *world) popDue(now int64) (n int) {
 	for {
-		e := w.db.NextDue(now)
-		if !e.Exists() {
+		e, more := w.db.NextDue(now)
+		if !more {
 			break
+		} else if !e.Exists() {
+			continue
 		}
 		key := string(e.Key())
 		m, ok := w.model[key]
@@ -86,7 +88,7 @@ func TestManyKeysWithOneDeadline(t *testing.T) {
 	keys := effort(300_000)
 	d := filled(keys, func(int) int64 { return 1000 })
 	defer d.Close()
-	if d.NextDue(999).Exists() {
+	if _, more := d.NextDue(999); more {
 		t.Fatal("a key expired early")
 	}
 	sorted := 0 // keys, by all steps together
@@ -97,7 +99,7 @@ func TestManyKeysWithOneDeadline(t *testing.T) {
 				t.Fatalf("step %d sorts %d keys, which makes %d for %d keys", i, n, sorted, keys)
 			}
 		}
-		e := d.NextDue(1000)
+		e, _ := d.NextDue(1000)
 		if !e.Exists() {
 			t.Fatalf("%d keys expired of %d", i, keys)
 		}

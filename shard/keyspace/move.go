@@ -39,12 +39,10 @@ func (d *DB) MoveText(hash uint64, key []byte, from Entry, access uint32) Entry 
 
 	if old := d.Find(hash, key); old.Exists() {
 		d.vacate(old)
-		d.succeed(hash, old, e, old.Deadline(), deadline)
+		d.succeed(hash, old, e)
 		return e
 	}
 	d.enter(hash, e)
-	if deadline != 0 {
-		d.deadlines.insert(deadline, ref, &d.records)
-	}
+	d.fileDeadline(e)
 	return e
 }

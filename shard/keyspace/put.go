@@ -79,34 +79,26 @@ func (d *DB) put(hash uint64, key []byte, c *content, deadline int64, access uin
 	if !e.Exists() {
 		e = d.newRecord(key, c, form, deadline, access)
 		d.enter(hash, e)
-		if deadline != 0 {
-			d.deadlines.insert(deadline, e.ref, &d.records)
-		}
+		d.fileDeadline(e)
 		return e
 	}
 	d.vacate(e)
-	r, before := e.r, e.r.deadline()
+	r := e.r
 	if r.flags()&flagsOptions == form.flags() && d.fits(e.ref, size) {
 		was := r.size()
-		if before != deadline && before != 0 {
-			d.deadlines.remove(before, e.ref)
-		}
 		offset, length := r.keyAt()
 		c.write(r, offset+length)
 		r.setKind(c.typ, c.encoding)
 		*r.byteAt(1) = form.flags() | c.flags() | d.cut
 		r.setAccess(access)
 		if form.field {
-			r.setDeadline(deadline)
+			d.changeDeadline(e, deadline)
 		}
 		d.records.Resize(e.ref, was, size)
-		if before != deadline && deadline != 0 {
-			d.deadlines.insert(deadline, e.ref, &d.records)
-		}
 		return e
 	}
 	fresh := d.newRecord(key, c, form, deadline, access)
-	d.succeed(hash, e, fresh, before, deadline)
+	d.succeed(hash, e, fresh)
 	return fresh
 }
 
@@ -152,23 +144,19 @@ func (d *DB) newRecord(key []byte, c *content, form shape, deadline int64, acces
 }
 
 // succeed puts a new record into the place of an old one and frees that.
-func (d *DB) succeed(hash uint64, old, fresh Entry, before, deadline int64) {
-	d.replaceRecord(hash, old, fresh, before, deadline)
+func (d *DB) succeed(hash uint64, old, fresh Entry) {
+	d.replaceRecord(hash, old, fresh)
 	d.records.Free(old.ref, old.r.size())
 }
 
 // replaceRecord puts a new record into the place of an old one, which nothing refers to then.
-func (d *DB) replaceRecord(hash uint64, old, fresh Entry, before, deadline int64) {
+func (d *DB) replaceRecord(hash uint64, old, fresh Entry) {
 	d.substitute(hash, old, fresh)
 	if d.tagged {
 		fresh.SetTag(old.Tag())
 	}
-	if before != 0 {
-		d.deadlines.remove(before, old.ref)
-	}
-	if deadline != 0 {
-		d.deadlines.insert(deadline, fresh.ref, &d.records)
-	}
+	d.unfileDeadline(old)
+	d.fileDeadline(fresh)
 	if at := old.r.memberDeadline(); at != 0 {
 		d.members.remove(at, old.ref)
 		d.members.insert(at, fresh.ref, &d.records)
@@ -259,7 +247,7 @@ func (d *DB) resizeUncleared(hash uint64, e Entry, n int) (Entry, []byte, int) {
 		offset = fr.putVarint(offset+keyLength, n)
 		value := fr.bytes(offset, n)
 		longcopy.Copy(value, old)
-		d.succeed(hash, e, fresh, at, at)
+		d.succeed(hash, e, fresh)
 		return fresh, value, had
 	}
 
@@ -285,67 +273,10 @@ func (d *DB) resizeUncleared(hash uint64, e Entry, n int) (Entry, []byte, int) {
 	return e, r.bytes(start, n), had
 }
 
-// SetDeadline changes when the key expires, in Unix milliseconds; 0 means never.
-func (d *DB) SetDeadline(hash uint64, e Entry, at int64) Entry {
-	r, before := e.r, e.r.deadline()
-	if at == before {
-		return e
-	}
-	if r.flags()&flagDeadline != 0 {
-		if before != 0 {
-			d.deadlines.remove(before, e.ref)
-		}
-		r.setDeadline(at)
-		if at != 0 {
-			d.deadlines.insert(at, e.ref, &d.records)
-		}
-		return e
-	}
-	// The field goes between the key's length and the key. Only records in
-	// slots lack it, so what has to move is short.
-	was := r.size()
-	start := fixedBytes + varintBytes(len(r.key()))
-	rest := was - start
-	if size := was + deadlineBytes; d.fits(e.ref, size) {
-		copy(r.bytes(start+deadlineBytes, rest), r.bytes(start, rest))
-		*r.byteAt(1) |= flagDeadline
-		r.setDeadline(at)
-		d.records.Resize(e.ref, was, size)
-		d.deadlines.insert(at, e.ref, &d.records)
-		return e
-	}
-	ref := d.records.Alloc(was + deadlineBytes)
-	fresh := Entry{d, record{d.records.At(ref)}, ref}
-	copy(fresh.r.bytes(0, start), r.bytes(0, start))
-	copy(fresh.r.bytes(start+deadlineBytes, rest), r.bytes(start, rest))
-	*fresh.r.byteAt(1) |= flagDeadline
-	fresh.r.setDeadline(at)
-	d.succeed(hash, e, fresh, 0, at)
-	return fresh
-}
-
 // Delete removes a key.
 func (d *DB) Delete(hash uint64, e Entry) {
 	d.vacate(e)
-	if at := e.r.deadline(); at != 0 {
-		d.deadlines.remove(at, e.ref)
-	}
+	d.unfileDeadline(e)
 	d.leave(hash, e)
 	d.records.Free(e.ref, e.r.size())
-}
-
-// NextDeadline returns a time before which nothing expires. It may be earlier
-// than the earliest deadline; NextDue then finds nothing and corrects it.
-func (d *DB) NextDeadline() (at int64, ok bool) {
-	return d.deadlines.lowest, d.deadlines.count > 0
-}
-
-// NextDue returns the entry with the earliest deadline if that is not after
-// now, or the zero Entry. The caller deletes it.
-func (d *DB) NextDue(now int64) Entry {
-	ref := d.deadlines.due(now, &d.records)
-	if ref == 0 {
-		return Entry{}
-	}
-	return Entry{d, record{d.records.At(ref)}, ref}
 }

@@ -136,16 +136,60 @@ func (r record) deadlineAt() int {
 	return next
 }
 
+// A later deadline leaves its key where it is filed in the order of deadlines, since sessions and caches renew most keys many times
+// before one expires. The field then says by how many milliseconds the deadline was postponed:
+//
+//	1 │ delay 21 │ deadline 42
+//
+// The key moves when the time comes at which it is filed, or when the delay no longer fits. Any other field is a deadline.
+const (
+	postponedBits = 42 // until the year 2109
+	delayBits     = 63 - postponedBits
+)
+
+func (r record) deadlineField() *[deadlineBytes]byte {
+	return (*[deadlineBytes]byte)(unsafe.Add(r.at, r.deadlineAt()))
+}
+
 func (r record) deadline() int64 {
 	if r.flags()&flagDeadline == 0 {
 		return 0
 	}
-	return int64(binary.LittleEndian.Uint64((*[8]byte)(unsafe.Add(r.at, r.deadlineAt()))[:]))
+	field := int64(binary.LittleEndian.Uint64(r.deadlineField()[:]))
+	if field < 0 {
+		return field & (1<<postponedBits - 1)
+	}
+	return field
 }
 
-// setDeadline writes the field, which must be present.
+// filedAt is the time under which the record is in the order of deadlines: its deadline, or earlier. It is 0 without a deadline.
+func (r record) filedAt() int64 {
+	if r.flags()&flagDeadline == 0 {
+		return 0
+	}
+	field := int64(binary.LittleEndian.Uint64(r.deadlineField()[:]))
+	if field < 0 {
+		return field&(1<<postponedBits-1) - field>>postponedBits&(1<<delayBits-1)
+	}
+	return field
+}
+
+// setDeadline writes the field, which must be present, of a record that is not filed. A time before 1970 has passed as well as 1.
 func (r record) setDeadline(at int64) {
-	binary.LittleEndian.PutUint64((*[8]byte)(unsafe.Add(r.at, r.deadlineAt()))[:], uint64(at))
+	if at < 0 {
+		at = 1
+	}
+	binary.LittleEndian.PutUint64(r.deadlineField()[:], uint64(at))
+}
+
+// postpone gives another deadline to a record that stays filed where it is, and reports whether it could.
+func (r record) postpone(at int64) bool {
+	filed := r.filedAt()
+	if filed == 0 || at < filed || (at-filed)>>delayBits != 0 || at>>postponedBits != 0 {
+		return false
+	}
+	binary.LittleEndian.PutUint64(r.deadlineField()[:], 1<<63|uint64(at-filed)<<postponedBits|uint64(at))
+	return true
 }
 
 // isInt: only strings have the encoding Int.

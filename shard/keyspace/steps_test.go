@@ -35,7 +35,7 @@ func BenchmarkSteps(b *testing.B) {
 					d.PutBytes(Hash(key), key, benchValue, 1000+int64(i*7919%keys)/1000, 0)
 				})
 				steps("expire", keys*3/4, func(i int) {
-					e := d.NextDue(1 << 40)
+					e, _ := d.NextDue(1 << 40)
 					d.Delete(e.Hash(), e)
 				})
 				steps("compact", 10_000, func(i int) { d.Compact(32) })
@@ -53,7 +53,7 @@ func BenchmarkOneDeadline(b *testing.B) {
 		d := filled(len(took), func(int) int64 { return 1000 })
 		for i := range took {
 			start := time.Now()
-			e := d.NextDue(1000)
+			e, _ := d.NextDue(1000)
 			d.Delete(e.Hash(), e)
 			took[i] = time.Since(start)
 		}

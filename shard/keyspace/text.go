@@ -106,7 +106,7 @@ func (d *DB) detach(hash uint64, e Entry, n int) Entry {
 	at := e.Deadline()
 	c := content{bytes: e.Bytes()[:n], typ: object.String, encoding: object.Raw}
 	fresh := d.newRecord(e.Key(), &c, shape{key: len(e.Key()), tail: c.tail(), tagged: d.tagged}.withField(at), at, e.Access())
-	d.replaceRecord(hash, e, fresh, at, at)
+	d.replaceRecord(hash, e, fresh)
 	return fresh
 }
 

@@ -229,9 +229,7 @@ func (d *DB) strip(hash uint64, e Entry) {
 
 // unfile makes the record of a key one that nothing refers to.
 func (d *DB) unfile(hash uint64, e Entry) {
-	if at := e.r.deadline(); at != 0 {
-		d.deadlines.remove(at, e.ref)
-	}
+	d.unfileDeadline(e)
 	d.leave(hash, e)
 }
 
@@ -240,9 +238,7 @@ func (d *DB) file(hash uint64, e Entry) {
 	flags := e.r.byteAt(1)
 	*flags = *flags&^flagCut | d.cut // whoever takes the cut has taken it
 	d.enter(hash, e)
-	if at := e.r.deadline(); at != 0 {
-		d.deadlines.insert(at, e.ref, &d.records)
-	}
+	d.fileDeadline(e)
 }
 
 // revive is the inverse of strip, given a copy of the record.
