@@ -59,6 +59,7 @@ type Shard struct {
 	notice    notice
 	call      Call
 	versions  versions
+	bookmarks bookmarks
 }
 
 // steps counts work that must not grow with what a command leaves alone. Tests hold the counts to that.

@@ -121,3 +121,36 @@ func TestWrongRoutesMisleadNoLookup(t *testing.T) {
 	}
 	d.check()
 }
+
+func TestPathsGoOnIntoTheTreeByScore(t *testing.T) {
+	h := &memberHome{encoding: Skiplist, root: make([]byte, 2*TreeStateBytes)}
+	z := ZSetOf(h, &DefaultLimits)
+	name := func(i int) []byte { return fmt.Appendf(nil, "%d:member", i) }
+	score := func(i int) float64 { return float64(i * 7919 % 100_000) }
+	for i := 0; z.byMember.bytes < scorePathWorth; i++ {
+		z.Add(name(i), score(i))
+	}
+	p, _ := PathIn(ZSet, h.encoding, h.root, h.Nodes(), NoEnd)
+	r, arrived := rand.New(rand.NewPCG(1, 2)), 0
+	const members = 5000
+	for i := range members {
+		to := p.To(name(i))
+		for to.Advance() {
+		}
+		key := Key{orderedBits(score(i)), prefixOf(name(i))}
+		if _, noted := notedRoute(h.Nodes(), key.hint()); noted {
+			if _, _, found := findScored(z.byScore.Leaf(to.ref), key.Hi, ElementOf(name(i))); found {
+				arrived++
+			}
+		}
+		for range 2 { // by the noted route, and by a wrong one
+			if got, ok := z.Score(name(i)); !ok || got != score(i) {
+				t.Fatalf("%q has %v, %v", name(i), got, ok)
+			}
+			route(r.Uint32()).note(h.Nodes(), key.hint())
+		}
+	}
+	if arrived < members*99/100 { // the others share their hashes
+		t.Errorf("%d of %d paths end at their members", arrived, members)
+	}
+}

@@ -317,10 +317,16 @@ func (z *ZSetView) RanksByScore(r ScoreRange) (from, to int) {
 	return z.before(r.Min, r.MinOpen), z.before(r.Max, !r.MaxOpen) - 1
 }
 
-// RangeByScore is Range for the members whose scores are in r.
-func (z *ZSetView) RangeByScore(r ScoreRange, reverse bool, visit func(member Element, score float64) bool) {
-	from, to := z.RanksByScore(r)
-	z.Range(from, to, reverse, visit)
+// RangeFromScore is Range from the first member whose score is not below the given one. It counts no ranks.
+func (z *ZSetView) RangeFromScore(score float64, visit func(member Element, score float64) bool) {
+	if !z.large() || z.Len() == 0 {
+		z.Range(z.before(score, false), z.Len()-1, false, visit)
+		return
+	}
+	c, at, index := z.seekScore(orderedBits(score + 0))
+	for visitItems(z.byScore.Leaf(c.Leaf())[at:], scoredAt, false, c.Count()-index, visit) && c.Next() {
+		at, index = 0, 0
+	}
 }
 
 // before is how many scores are below the given one, or, inclusively, not above it.

@@ -19,7 +19,7 @@ const (
 // Scan visits about count members, and returns the cursor of the next ones, 0
 // after the last. A member that is there from the first call to the last is
 // visited, whatever its score becomes meanwhile: the order is that of the hashes,
-// and the cursor is the next hash.
+// and the cursor is the next hash, which is even.
 //
 // The tree by member knows the score and not the text, so a member is looked for
 // among those with its score. Where they are many, one call visits more members
@@ -114,4 +114,15 @@ func (z *ZSetView) resolve(found []Key, ties int, visit func(member Element, sco
 		visit(members[i], scoreOfBits(k.Lo))
 	}
 	return true
+}
+
+// HasOneScore reports whether the sorted set is a large one, all of whose members have the same score.
+func (z *ZSetView) HasOneScore() bool {
+	if !z.large() || z.Len() == 0 {
+		return false
+	}
+	first := z.byScore.First()
+	score := scoreOfBits(first.Key().Hi)
+	top := z.byScore.node(z.byScore.root).all()
+	return top[len(top)-1].key.Hi == first.Key().Hi && z.before(score, true) == z.Len()
 }

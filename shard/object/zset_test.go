@@ -295,12 +295,22 @@ func checkRanges(t *testing.T, r *rand.Rand, z *ZSetView, model zsetModel) {
 	stop := r.IntN(len(want) + 1)
 	want = want[:min(len(want), stop+1)]
 	var got []string
-	z.RangeByScore(o, reverse, func(member Element, _ float64) bool {
+	collect := func(member Element, _ float64) bool {
 		got = append(got, string(member.Append(nil)))
 		return len(got) <= stop
-	})
-	if !slices.Equal(got, want) {
+	}
+	first, last := z.RanksByScore(o)
+	if z.Range(first, last, reverse, collect); !slices.Equal(got, want) {
 		t.Fatalf("range %v is %.40q, want %.40q", o, got, want)
+	}
+	got, want = nil, nil
+	for _, s := range model {
+		if s.score >= low && len(want) <= stop {
+			want = append(want, s.member)
+		}
+	}
+	if z.RangeFromScore(low, collect); !slices.Equal(got, want) {
+		t.Fatalf("from %v on there are %.40q, want %.40q", low, got, want)
 	}
 	if z.Len() == 0 || model[0].score != model[len(model)-1].score {
 		return

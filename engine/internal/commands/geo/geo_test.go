@@ -1,6 +1,7 @@
 package geo
 
 import (
+	"cmp"
 	"math"
 	"math/big"
 	"math/rand/v2"
@@ -151,7 +152,7 @@ func TestCellsCoverShapes(t *testing.T) {
 		cells := s.cells()
 		for range 40 {
 			p := point{b.min.lon + r.Float64()*(b.max.lon-b.min.lon), b.min.lat + r.Float64()*(b.max.lat-b.min.lat)}
-			if _, ok := s.contains(p, false); !ok {
+			if _, ok := s.contains(p); !ok {
 				continue
 			}
 			inShape++
@@ -188,14 +189,8 @@ func TestGauge(t *testing.T) {
 			want = !(edge > s.width/2)
 		}
 		s.prepare()
-		for _, measure := range []bool{false, true} {
-			meters, ok := s.contains(p, measure)
-			if ok != want {
-				t.Fatalf("%v in %+v, %v away: %v", p, s, edge, ok)
-			}
-			if ok && measure && meters != distance(s.center, p) {
-				t.Fatalf("%v away, want %v", meters, distance(s.center, p))
-			}
+		if _, ok := s.contains(p); ok != want {
+			t.Fatalf("%v in %+v, %v away: %v", p, s, edge, ok)
 		}
 		if want {
 			in++
@@ -218,7 +213,7 @@ func TestNearest(t *testing.T) {
 		}
 		var all []ranked
 		for i := range r.IntN(40) {
-			p := place{distance: float64(r.IntN(10))}
+			p := place{haversine: float64(r.IntN(10))}
 			all = append(all, ranked{p, i})
 			if !n.enough() {
 				n.add(p)
@@ -227,9 +222,9 @@ func TestNearest(t *testing.T) {
 		slices.SortStableFunc(all, func(a, b ranked) int {
 			switch n.order {
 			case ascending:
-				return int(a.distance - b.distance)
+				return int(a.haversine - b.haversine)
 			case descending:
-				return int(b.distance - a.distance)
+				return int(b.haversine - a.haversine)
 			}
 			return 0
 		})
@@ -247,12 +242,41 @@ func TestDistancesThatDifferInTheirLastBitsAreSorted(t *testing.T) {
 	for _, count := range []int{2, 1 << fewPlacesBits, 1<<fewPlacesBits + 1} {
 		n := nearest{order: ascending}
 		for meters := 1000.0; n.found < count; meters = math.Nextafter(meters, 0) {
-			n.add(place{distance: meters})
+			n.add(place{haversine: meters})
 		}
 		for i, p := range n.sorted() {
 			if p.turn != count-1-i {
 				t.Fatalf("place %d of %d comes as number %d", p.turn, count, i)
 			}
+		}
+	}
+}
+
+// Places that mirror each other about the center are equally far, or differ in the last bits.
+func TestPlacesAreOrderedByTheirExactDistances(t *testing.T) {
+	r := rand.New(rand.NewPCG(11, 12))
+	for range 5000 {
+		middle := cellOf(point{(2*r.Float64() - 1) * 170, (2*r.Float64() - 1) * 80}, latMax, stepMax).center()
+		s := shape{center: middle, radius: math.Inf(1), unit: 1}
+		s.prepare()
+		n := nearest{order: order(1 + r.IntN(2)), shape: &s}
+		for range 5 {
+			size := math.Exp(-14 * r.Float64())
+			east, north := r.NormFloat64()*size, r.NormFloat64()*size
+			for _, p := range []point{{middle.lon + east, middle.lat + north}, {middle.lon - east, middle.lat + north}} {
+				haversine, _ := s.contains(pointOf(scoreOf(p)))
+				n.add(place{score: scoreOf(p), haversine: haversine})
+			}
+		}
+		want := slices.Clone(n.places)
+		slices.SortStableFunc(want, func(a, b ranked) int {
+			if n.order == descending {
+				a, b = b, a
+			}
+			return cmp.Compare(distance(middle, pointOf(a.score)), distance(middle, pointOf(b.score)))
+		})
+		if have := n.sorted(); !slices.EqualFunc(have, want, func(a, b ranked) bool { return a.turn == b.turn }) {
+			t.Fatalf("around %v: %v, want %v", middle, have, want)
 		}
 	}
 }

@@ -313,15 +313,14 @@ func cornerArgs(args [][]byte) ([]point, error) {
 
 // A place is a member that a search has found.
 type place struct {
-	member   object.Element // borrowed from the sorted set
-	score    float64
-	distance float64 // from the center, in meters
+	member    object.Element // borrowed from the sorted set
+	score     float64
+	haversine float64 // see shape.gauge
 }
 
 // run returns the places that the search asks for, in the order that it asks for. They are appended to room, which is empty.
 func (s *search) run(index *object.ZSetView, room []ranked) []ranked {
-	found := nearest{order: s.order, max: int(s.count), any: s.any, places: room}
-	measure := s.order != unordered || s.withDist || s.storeDistance
+	found := nearest{order: s.order, max: int(s.count), any: s.any, places: room, shape: &s.shape}
 	s.prepare()
 	last := cell{}
 	for _, c := range s.cells() {
@@ -332,13 +331,15 @@ func (s *search) run(index *object.ZSetView, room []ranked) []ranked {
 		}
 		last = c
 		from, to := c.scores()
-		index.RangeByScore(object.ScoreRange{Min: from, Max: to, MaxOpen: true}, false,
-			func(member object.Element, score float64) bool {
-				if meters, ok := s.contains(pointOf(score), measure); ok && found.add(place{member, score, meters}) {
-					s.narrow(found.worst())
-				}
-				return !found.enough()
-			})
+		index.RangeFromScore(from, func(member object.Element, score float64) bool {
+			if score >= to {
+				return false
+			}
+			if haversine, ok := s.contains(pointOf(score)); ok {
+				found.add(place{member, score, haversine})
+			}
+			return !found.enough()
+		})
 		if found.enough() {
 			break
 		}
@@ -353,6 +354,7 @@ type nearest struct {
 	max   int // 0: all
 	any   bool
 	found int
+	shape *shape
 	// places is a heap once there are max of them: the root is the one that would
 	// come last.
 	places []ranked
@@ -381,13 +383,16 @@ type ranked struct {
 	turn int
 }
 
-// compare says which of two places comes first in the order.
-func (n *nearest) compare(a, b *ranked) int {
-	by := cmp.Compare(a.distance, b.distance)
-	switch n.order {
-	case unordered:
-		by = 0
-	case descending:
+// compare says which of two places comes first in the order. Only a near tie needs their distances.
+func (n *nearest) compare(a, b *ranked) (by int) {
+	switch {
+	case n.order == unordered:
+	case a.score != b.score && math.Abs(a.haversine-b.haversine) <= gaugeError*a.haversine:
+		by = cmp.Compare(n.shape.metersTo(a.score), n.shape.metersTo(b.score))
+	default:
+		by = cmp.Compare(a.haversine, b.haversine)
+	}
+	if n.order == descending {
 		by = -by
 	}
 	if by == 0 {
@@ -399,9 +404,8 @@ func (n *nearest) compare(a, b *ranked) int {
 // enough says that no more places are wanted.
 func (n *nearest) enough() bool { return n.any && len(n.places) == n.max }
 
-// add takes a place if it may be one of the first. It is true when from now on
-// places come in only by being nearer than the worst.
-func (n *nearest) add(p place) (full bool) {
+// add takes a place if it may be one of the first.
+func (n *nearest) add(p place) {
 	r := ranked{p, n.found}
 	n.found++
 	switch {
@@ -419,11 +423,7 @@ func (n *nearest) add(p place) (full bool) {
 		n.places[0] = r
 		n.sink(0)
 	}
-	return n.order == ascending && len(n.places) == n.max
 }
-
-// worst is how far the last of the places is.
-func (n *nearest) worst() float64 { return n.places[0].distance }
 
 // sink moves the place at i down to where it belongs in the heap.
 func (n *nearest) sink(i int) {
@@ -450,7 +450,7 @@ func (n *nearest) sorted() []ranked {
 	return n.places
 }
 
-// fewPlacesBits is how many of the lowest bits of a distance make way for an index in sortFew.
+// fewPlacesBits is how many of the lowest bits of a haversine make way for an index in sortFew.
 const fewPlacesBits = 7
 
 // sortFew sorts a few places in ascending order. It sorts plain numbers, which is quicker than comparing and moving places,
@@ -464,7 +464,7 @@ func (n *nearest) sortFew() (done bool) {
 	var space [most]uint64
 	keys := space[:count]
 	for i := range keys {
-		keys[i] = math.Float64bits(n.places[i].distance)&^(most-1) | uint64(i)
+		keys[i] = math.Float64bits(n.places[i].haversine)&^(most-1) | uint64(i)
 	}
 	slices.Sort(keys)
 	places := append(n.places, n.places...)
@@ -497,7 +497,7 @@ func (s *search) reply(c *shard.Call, found []ranked) {
 		}
 		p.member.Reply(c.Reply)
 		if s.withDist {
-			replyDistance(c, p.distance/s.unit)
+			replyDistance(c, s.metersTo(p.score)/s.unit)
 		}
 		if s.withHash {
 			c.Reply.Int(int64(p.score))
@@ -523,7 +523,7 @@ func (s *search) keep(c *shard.Call, found []ranked, event string) error {
 	for i := range found {
 		score := found[i].score
 		if s.storeDistance {
-			score = found[i].distance / s.unit
+			score = s.metersTo(score) / s.unit
 		}
 		result.Add(found[i].member, score)
 	}

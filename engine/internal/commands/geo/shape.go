@@ -42,7 +42,7 @@ type shape struct {
 	// What gauge knows of the center, and of the radius or half the width.
 	lat, sin, cos float64
 	reach         zone
-	exactCos      float64 // for distanceFrom
+	exactCos      float64 // of metersTo, 0 until that needs it
 }
 
 type shapeKind uint8
@@ -53,64 +53,42 @@ const (
 	polygon
 )
 
-// contains says whether a point belongs to the shape, and, if that is wanted, how
-// far it is from the center.
+// contains says whether a point belongs to the shape, and returns its gauge.
 //
 // A distance costs a few sines in double precision. Most points need none: gauge
 // has shown them to be inside or outside.
-func (s *shape) contains(p point, measure bool) (meters float64, ok bool) {
+func (s *shape) contains(p point) (haversine float64, ok bool) {
+	if s.kind == rectangle && northward(s.center.lat, p.lat) > s.height*s.unit/2 || s.kind == polygon && !inside(s.corners, p) {
+		return 0, false
+	}
+	haversine, v, cos := s.gauge(p)
 	switch s.kind {
 	case circle:
-		a, _, _ := s.gauge(p)
-		if a > s.reach.out {
-			return 0, false
-		}
-		if !measure && a < s.reach.in {
-			return 0, true
-		}
-		meters = distanceFrom(s.center, s.exactCos, p)
-		return meters, !(meters > s.radius*s.unit)
+		return haversine, haversine <= s.reach.out && (haversine < s.reach.in || !(distance(s.center, p) > s.radius*s.unit))
 	case rectangle:
-		if northward(s.center.lat, p.lat) > s.height*s.unit/2 {
-			return 0, false
-		}
-		_, v, cos := s.gauge(p)
 		a := cos * cos * v * v // of the way along the point's own parallel
-		if a > s.reach.out {
-			return 0, false
-		}
-		if a >= s.reach.in && distance(p, point{s.center.lon, p.lat}) > s.width*s.unit/2 {
-			return 0, false
-		}
-	case polygon:
-		if !inside(s.corners, p) {
-			return 0, false
-		}
+		return haversine, a <= s.reach.out && (a < s.reach.in || !(distance(p, point{s.center.lon, p.lat}) > s.width*s.unit/2))
 	}
-	if measure {
-		meters = distanceFrom(s.center, s.exactCos, p)
+	return haversine, true
+}
+
+// metersTo is the distance from the center to the place with a score.
+func (s *shape) metersTo(score float64) float64 {
+	if s.exactCos == 0 { // which no cosine of a number is
+		s.exactCos = cosine(s.lat)
 	}
-	return meters, true
+	return distanceFrom(s.center, s.exactCos, pointOf(score))
 }
 
 // prepare has to come before contains.
 func (s *shape) prepare() {
 	s.lat = s.center.lat * radian
 	s.sin, s.cos = math.Sincos(s.lat)
-	s.exactCos = cosine(float64(s.center.lat * radian))
 	switch s.kind {
 	case circle:
 		s.reach = zoneOf(s.radius * s.unit)
 	case rectangle:
 		s.reach = zoneOf(s.width * s.unit / 2)
-	}
-}
-
-// narrow says that nobody asks for points that are farther away than some that
-// were found.
-func (s *shape) narrow(meters float64) {
-	if s.kind == circle {
-		s.reach.out = min(s.reach.out, zoneOf(meters).out)
 	}
 }
 
@@ -134,8 +112,8 @@ func zoneOf(meters float64) zone {
 // gauge returns about the haversine of the way from the center to a point, and its
 // parts: the sine of half the way to the east, and the cosine of the latitude.
 func (s *shape) gauge(p point) (a, v, cos float64) {
-	u := roughSine((p.lat*radian - s.lat) / 2)
-	v = roughSine((p.lon*radian - s.center.lon*radian) / 2)
+	u := roughSine((float64(p.lat*radian) - s.lat) / 2) // rounded as for a distance, or the error of a short way would be large
+	v = roughSine((float64(p.lon*radian) - float64(s.center.lon*radian)) / 2)
 	// cos(lat+2h) with sin h = u and cos h ≥ 0
 	cos = s.cos*(1-2*u*u) - s.sin*2*u*math.Sqrt(1-u*u)
 	return u*u + s.cos*cos*v*v, v, cos

@@ -105,7 +105,7 @@ func zscan(c *shard.Call) error {
 	if err != nil {
 		return err
 	}
-	next := z.Scan(cursor, o.Count, func(member object.Element, score float64) {
+	next := scanPage(c, &z, cursor, o.Count, func(member object.Element, score float64) {
 		if !o.MatchesElement(member) {
 			return
 		}
@@ -118,4 +118,29 @@ func zscan(c *shard.Call) error {
 		}
 	})
 	return c.ReplyScan(start, n, next)
+}
+
+// scanPage visits the members of one call of ZSCAN, and returns the next cursor.
+//
+// ZSetView.Scan goes by hashes, and has to read all members that share a score. But while all have one score, as in an index for ZRANGE BYLEX, they
+// are in the order of their texts, which no change can disturb. Such a scan goes by that order, from bookmark to bookmark. If its bookmark is
+// lost, or the scores have come to differ, it begins again by hashes.
+func scanPage(c *shard.Call, z *object.ZSetView, cursor uint64, count int, visit func(object.Element, float64)) (next uint64) {
+	from, isFound := c.TakeBookmark(c.Key(), cursor)
+	if cursor != 0 && !shard.IsBookmark(cursor) {
+		return z.Scan(cursor, count, visit)
+	}
+	if cursor != 0 && !isFound || !z.HasOneScore() {
+		return z.Scan(0, count, visit)
+	}
+	first, last := z.RanksByLex(object.LexBound{Text: from}, object.LexBound{Infinite: 1})
+	z.Range(first, last, false, func(member object.Element, score float64) bool {
+		if count--; count < 0 {
+			next = c.AddBookmark(c.Key(), member)
+			return false
+		}
+		visit(member, score)
+		return true
+	})
+	return next
 }

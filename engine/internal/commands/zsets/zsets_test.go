@@ -142,3 +142,41 @@ func TestScanWhileChanging(t *testing.T) {
 		}
 	}
 }
+
+func TestScanOfOneScoreKeepsToItsCount(t *testing.T) {
+	const n, count = 5000, 10
+	name := func(i int) string { return fmt.Sprintf("a long prefix:%05d", i) }
+	for event, at := range map[string]func(c *familykit.Client, round int){
+		"none": func(*familykit.Client, int) {},
+		"the next member goes": func(c *familykit.Client, round int) {
+			c.Must("ZREM", "z", name(round*count), name(round*count-1))
+			c.Must("ZADD", "z", "7", name(round*count)+"+", "7", name(round*count-1))
+		},
+		"a member moves before the cursor": func(c *familykit.Client, _ int) { c.Must("ZADD", "z", "1", name(n-1)) },
+		"other scans take the bookmark": func(c *familykit.Client, round int) {
+			for i := 0; round == 1 && i < 2000; i++ {
+				c.Must("ZSCAN", "z", "0", "COUNT", strconv.Itoa(count+1+i), "MATCH", "none")
+			}
+		},
+	} {
+		c := familykit.NewHandlers(t, familykit.Options{}, zsets.Family).Client(t)
+		for i := range n {
+			c.Must("ZADD", "z", "7", name(i))
+		}
+		seen, longest := map[string]bool{}, 0
+		for cursor, round := "0", 1; round == 1 || cursor != "0"; round++ {
+			reply := c.Must("ZSCAN", "z", cursor, "COUNT", strconv.Itoa(count), "NOSCORES")
+			for _, e := range reply.Elems[1].Elems {
+				seen[strings.TrimSuffix(e.Text(), "+")] = true
+			}
+			cursor, longest = reply.Elems[0].Text(), max(longest, len(reply.Elems[1].Elems))
+			if _, err := strconv.ParseUint(cursor, 10, 32); err != nil {
+				t.Fatal(err)
+			}
+			at(c, round)
+		}
+		if keepsBookmark := event == "none" || event == "the next member goes"; len(seen) != n || keepsBookmark && longest != count {
+			t.Errorf("%s: %d members were seen, up to %d at once", event, len(seen), longest)
+		}
+	}
+}
