@@ -42,8 +42,12 @@ func turnPage(s *Session, c *Command, args [][]byte, drop bool) {
 	t.session = s
 	t.finished = func() { s.countParts(c, t.args, t.reply, t.took) }
 	s.pipeline.wait(&t.pending, 0, drop)
-	s.suspend(waitPipeline) // what comes next may change what it has not seen yet
-	t.post(e.Shards)
+	s.suspend(waitPipeline)                   // what comes next may change what it has not seen yet
+	if page.Allowance > 0 && !e.foreignOnly { // the shard is only busy. A long job would keep all processors in use, and with them the contention
+		e.Shards.Shards[shard.CursorShard(page.Cursor, len(e.Shards.Shards))].Post(&t.Node, t)
+	} else {
+		t.post(e.Shards)
+	}
 }
 
 // runPage runs a command of turnPage on one shard.
