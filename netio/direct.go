@@ -17,7 +17,7 @@ import (
 //
 //  1. The acceptor lists it with its loop, and adds the socket to the loop's poller. The socket is writable, which wakes the loop.
 //  2. The loop opens the session, and reads the socket itself. Output that the kernel does not take is staged.
-//  3. After directReads reads, or with staged output, a duplicate goes to gnet. The connection is served meanwhile.
+//  3. After directReads reads, with staged output, or in order to move, a duplicate goes to gnet. The connection is served meanwhile.
 //  4. When the duplicate has arrived, the connection changes over to it. Only then it may move, or join a ring.
 
 // directReads is more than most connections have that are opened for one web page.

@@ -52,7 +52,7 @@ func (l *loop) receive(c *Conn, data []byte) {
 	if l.noteActivity(c) && l.give.Load() > 0 && l.move(c, data) {
 		return
 	}
-	if l.read(c, data); len(data) >= bulkBytes {
+	if l.read(c, data); len(data) >= longReadBytes {
 		l.readIntoSession(c)
 	}
 	if l.server.engine != Epoll {
@@ -67,12 +67,15 @@ func (l *loop) receive(c *Conn, data []byte) {
 	}
 }
 
+// longReadBytes is from which length on a read is likely to have left some of its request in the socket.
+const longReadBytes = 32 << 10
+
 // readIntoSession reads the rest of a long argument, as far as it has come. The end of the input, or an error, is met again.
 func (l *loop) readIntoSession(c *Conn) {
 	if c.state != connOpen || c.records != nil || c.readingPaused || c.membership.tag != 0 {
 		return
 	}
-	if room := l.backend.InputRoom(c.session); len(room) >= bulkBytes/2 {
+	if room := l.backend.InputRoom(c.session); len(room) >= longReadBytes/2 {
 		if n, _ := rawconn.Receive(c.fd, room[:min(len(room), rawconn.BytesMax)]); n > 0 {
 			l.read(c, room[:n])
 		}

@@ -45,7 +45,7 @@ const (
 	// a session that can never move again, and those have to stay spread over all loops. A read of
 	// gatherAtOnceBytes is longer than such a handshake, and the connection moves at once.
 	gatherReads       = 8
-	gatherAtOnceBytes = 1 << 10
+	gatherAtOnceBytes = 512
 )
 
 // gathering is a loop's part in it. Owned by the loop, but for what is atomic.
@@ -135,11 +135,18 @@ func (s *Server) idlest() *loop {
 // move gives a connection, which has sent data, to another loop, and says whether it did.
 func (l *loop) move(c *Conn, data []byte) bool {
 	s := l.server
-	if c.membership.tag != 0 || c.readingPaused || c.direct != nil {
+	if c.membership.tag != 0 || c.readingPaused {
 		return false
 	}
-	if c.readsOnUnusedLoop < gatherReads && len(data) < gatherAtOnceBytes && l.index >= int(s.used.Load()) {
+	isUnused := l.index >= int(s.used.Load())
+	if isUnused && c.readsOnUnusedLoop < gatherReads && len(data) < gatherAtOnceBytes {
 		c.readsOnUnusedLoop++
+		return false
+	}
+	if c.direct != nil {
+		if isUnused && len(data) >= gatherAtOnceBytes && c.direct.reads > 1 { // a pipeline, and not the only one
+			c.enroll()
+		}
 		return false
 	}
 	to := s.idlest()

@@ -24,7 +24,7 @@ const (
 	// commands does not pay for it. It leaves when it has sent bulkBytes at once, which gnet reads with fewer calls,
 	// and after silentTicks.
 	joinReads   = 4
-	bulkBytes   = 32 << 10
+	bulkBytes   = 12 << 10
 	silentTicks = 100
 	// membersMax bounds how long it takes all members to leave. Others stay with gnet.
 	membersMax = 4096

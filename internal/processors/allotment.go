@@ -10,16 +10,18 @@ const (
 	fittingLoad   = 0.75
 	fittingTime   = time.Second
 
-	// A trial lasts trialTime after trialSettle, in which nothing is measured. More
-	// processors stay when the work has grown by moreGain at least, and by trialWorth of
-	// what they cost beyond those before. Fewer stay when fewerKeep of the work is still
-	// done, or when less than trialWorth of what they save is lost: loops that all want
-	// the same shard do more in each other's way, but pay for it.
+	// A trial lasts trialTime after trialSettle, in which nothing is measured. Of the two numbers of processors,
+	// the greater stays if its work is more by moreGain at least, and by trialWorth of what it costs more:
+	// loops that all want the same shard do more in each other's way, but pay for it. A trial of fewer
+	// ends at once if they do less than fewerKeep of the work. Single samples differ too much for a finer test.
 	trialSettle = 40 * time.Millisecond
 	trialTime   = 160 * time.Millisecond
 	moreGain    = 0.1
-	fewerKeep   = 0.95
-	trialWorth  = 0.5
+	trialWorth  = 0.6
+	fewerKeep   = 0.7
+
+	// More are tried after so many saturated samples. The first does not count for the comparison, because the load has begun in it.
+	saturatedSamples = 4
 
 	// One fewer is tried when each processor has been used for less than triableLoad of the time for
 	// triableTime: the load includes what loops waste that are in each other's way.
@@ -27,10 +29,12 @@ const (
 	triableTime = fittingTime / 2
 
 	// After a trial that failed the next one waits for retryFirst, and then twice as long
-	// each time, up to these.
+	// each time, up to these. For a trial of more, time without saturation counts an idleParts-th,
+	// or each burst of a load would begin with one.
 	retryFirst    = time.Second
 	retryMoreMax  = 4 * time.Second
 	retryFewerMax = 30 * time.Second
+	idleParts     = 16
 
 	// allNeededTime is how long all processors stay after NeedAll.
 	allNeededTime = 200 * time.Millisecond
@@ -116,8 +120,12 @@ func (a *allotment) needAll() {
 
 // sample decides from another sample how many processors are in use from now on.
 func (a *allotment) sample(load, rate float64, took time.Duration) {
-	a.more.pass(took)
-	a.fewer.pass(took)
+	saturated := load >= saturatedLoad*float64(a.loops)
+	if a.fewer.pass(took); saturated {
+		a.more.pass(took)
+	} else {
+		a.more.pass(took / idleParts)
+	}
 	if a.trial > 0 {
 		a.judgeTrial(load, rate, took)
 		return
@@ -125,7 +133,7 @@ func (a *allotment) sample(load, rate float64, took time.Duration) {
 	if a.allNeeded = max(a.allNeeded-took, 0); a.allNeeded > 0 {
 		return
 	}
-	if a.loops == a.procs || load < saturatedLoad*float64(a.loops) {
+	if a.loops == a.procs || !saturated {
 		a.loopsSaturated = average{}
 	} else if a.loopsSaturated.add(load, rate, took); a.loopsSaturated.took >= fittingTime && a.more.wait == 0 {
 		// The processors came from NeedAll, so nothing has shown yet that more loops help.
@@ -134,16 +142,16 @@ func (a *allotment) sample(load, rate float64, took time.Duration) {
 		a.loops = a.procs
 		return
 	}
-	saturated := load >= saturatedLoad*float64(a.procs)
 	fewer := float64(a.procs - 1)
 	switch {
-	case saturated && a.procs < a.most:
+	case load >= saturatedLoad*float64(a.procs) && a.procs < a.most:
 		a.fits, a.mightFit = average{}, 0
 		if a.samplesSaturated++; a.samplesSaturated == 1 {
 			a.beforeTrial = average{}
+		} else {
+			a.beforeTrial.add(load, rate, took)
 		}
-		a.beforeTrial.add(load, rate, took)
-		if a.samplesSaturated >= 2 && a.more.wait == 0 {
+		if a.samplesSaturated >= saturatedSamples && a.more.wait == 0 {
 			a.try(a.most)
 		}
 	case a.procs > 1 && load < fittingLoad*fewer:
@@ -188,25 +196,27 @@ func (a *allotment) judgeTrial(load, rate float64, took time.Duration) {
 		return
 	}
 	a.inTrial.add(load, rate, took)
-	loadBefore, rateBefore := a.beforeTrial.mean()
-	loadNow, rateNow := a.inTrial.mean()
-	if a.procs < a.trialProcs {
-		lost := 1 - rateNow/max(rateBefore, 1)
-		saved := 1 - loadNow/max(loadBefore, 1e-9)
-		if lost > max(1-fewerKeep, trialWorth*saved) {
-			a.endTrial(false, &a.fewer, retryFewerMax)
-		} else if a.inTrial.took >= trialTime {
-			a.endTrial(true, &a.fewer, 0)
-			a.more.failed(retryMoreMax) // which was as good as tried
+	_, rateBefore := a.beforeTrial.mean()
+	_, rateNow := a.inTrial.mean()
+	switch isOver := a.inTrial.took >= trialTime; {
+	case a.procs >= a.trialProcs:
+		if isOver {
+			a.endTrial(isWorthMore(a.beforeTrial, a.inTrial), &a.more, retryMoreMax)
 		}
-		return
+	case rateNow < fewerKeep*rateBefore, isOver && isWorthMore(a.inTrial, a.beforeTrial):
+		a.endTrial(false, &a.fewer, retryFewerMax)
+	case isOver:
+		a.endTrial(true, &a.fewer, 0)
+		a.more.failed(retryMoreMax) // which was as good as tried
 	}
-	if a.inTrial.took < trialTime {
-		return
-	}
-	gained := rateNow/max(rateBefore, 1) - 1
-	cost := loadNow/max(loadBefore, 1e-9) - 1
-	a.endTrial(gained >= moreGain && gained >= trialWorth*cost, &a.more, retryMoreMax)
+}
+
+// isWorthMore compares the samples with fewer and with more processors.
+func isWorthMore(fewer, more average) bool {
+	loadOfFewer, rateOfFewer := fewer.mean()
+	load, rate := more.mean()
+	gained, cost := rate/max(rateOfFewer, 1)-1, load/max(loadOfFewer, 1e-9)-1
+	return gained >= moreGain && gained >= trialWorth*cost
 }
 
 // endTrial keeps what was tried, or goes back to what was before, and waits up to retryMax

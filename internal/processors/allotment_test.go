@@ -1,6 +1,7 @@
 package processors
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 )
@@ -22,7 +23,7 @@ func TestAllotment(t *testing.T) {
 	f(0.6, 1000, time.Minute, 1)
 	f(0.95, 1000, sampleBusy, 1) // one sample proves nothing
 	f(0.6, 1000, sampleBusy, 1)
-	f(0.95, 1000, 2*sampleBusy, 4)
+	f(0.95, 1000, saturatedSamples*sampleBusy, 4)
 	f(1.3, 1050, trial, 1)               // hardly more work: given back
 	f(0.95, 1000, retryFirst-trial, 1)   // and not tried again at once
 	f(0.95, 1000, trial+2*sampleBusy, 4) // but after a while
@@ -34,7 +35,7 @@ func TestAllotment(t *testing.T) {
 	f(1.0, 1000, fittingTime, 3) // that little fits fewer for sure
 	f(1.0, 1000, fittingTime, 2)
 	f(1.2, 1000, fittingTime/2, 1) // it might fit one
-	f(0.99, 700, trialSettle, 2)   // it does not
+	f(0.99, 650, trialSettle, 2)   // it does not
 	f(1.2, 1000, retryFirst-sampleBusy, 2)
 	f(1.2, 1000, 3*sampleBusy, 1)
 	f(0.98, 1000, trial, 1) // now it does
@@ -48,7 +49,7 @@ func TestAllotment(t *testing.T) {
 	f(0.98, 900, trial, 1) // less work, but for much less
 	a = allotment{most: 2, procs: 2, loops: 2}
 	f(1.3, 1000, fittingTime/2, 1)
-	f(0.98, 800, trial, 2)
+	f(0.98, 750, trial, 2)
 }
 
 // Event loops get what their own work needs, and no more for the sake of something long.
@@ -72,7 +73,7 @@ func TestAllotmentOfLoops(t *testing.T) {
 	f(3.9, 2000, fittingTime, 4, 4) // it was not only that
 	f(0.7, 1000, fittingTime, 3, 3)
 	f(0.7, 1000, 3*fittingTime, 1, 1)
-	f(0.95, 1000, 2*sampleBusy, 4, 4) // a trial is one of loops as well
+	f(0.95, 1000, saturatedSamples*sampleBusy, 4, 4) // a trial is one of loops as well
 	f(0.95, 1000, trialSettle+trialTime, 1, 1)
 }
 
@@ -116,6 +117,30 @@ func TestMoreLoopsStayOnlyIfTheyHelp(t *testing.T) {
 		}
 		if samplesWithLoops[c.loops] < 9*samplesWithLoops[3-c.loops] {
 			t.Errorf("two loops do %v for 1000: samples by loops in use are %v, want %d loops in nine of ten", c.rateWithTwo, samplesWithLoops, c.loops)
+		}
+	}
+}
+
+// Each burst begins slowly, samples are off by up to a fifth, and a second loop costs 0.4 of a processor.
+func TestBurstsGetASecondLoopOnlyIfItHelps(t *testing.T) {
+	for rateWithTwo, loops := range map[float64]int{1000: 1, 1400: 2} {
+		random := rand.New(rand.NewPCG(1, 2))
+		a, samplesWithLoops := allotment{most: 2, procs: 1, loops: 1}, map[int]int{}
+		for range 100 {
+			a.sample(0.9, 500, sampleBusy)
+			for range 20 {
+				load, rate := 1.0, 1000.0
+				if samplesWithLoops[a.loops]++; a.loops == 2 {
+					load, rate = 1.4, rateWithTwo
+				}
+				a.sample(load, rate*(0.8+0.4*random.Float64()), sampleBusy)
+			}
+			for range 15 {
+				a.sample(0, 0, sampleIdle)
+			}
+		}
+		if samplesWithLoops[loops] < map[int]int{1: 1800, 2: 1200}[loops] {
+			t.Errorf("two loops do %v for 1000: samples by loops in use are %v", rateWithTwo, samplesWithLoops)
 		}
 	}
 }

@@ -9,7 +9,7 @@
 // another core; each wait for events gives a processor back and fights for it
 // afterwards. On one processor the loops take turns instead, each finds more events
 // per round, and the same replies leave for about half of the scheduling
-// (netio/testdata/pingd is the measure). A saturated processor shows within two samples.
+// (netio/testdata/pingd is the measure). A saturated processor shows within four samples.
 //
 // Saturation alone does not mean that more would help: a client that waits for
 // each reply keeps one processor busy whatever it gets. So all processors are
