@@ -299,3 +299,12 @@ func (e *Engine) ShownRole() (state ReplicationState, byRaft bool) {
 	}
 	return state, true
 }
+
+// IsShownAsReplica is that of ShownRole. A primary answers without the locks of replication, since most clients ask when they connect.
+func (e *Engine) IsShownAsReplica() bool {
+	if e.cluster == nil && !e.appliesReplicationStream() {
+		return false
+	}
+	role, _ := e.ShownRole()
+	return role.Replica
+}

@@ -122,10 +122,12 @@ func snake(name string) string { return strings.ReplaceAll(strings.ToLower(name)
 type table struct {
 	keys   []*Key          // in the order of documentation
 	byName map[string]*Key // every spelling, in snake case
+	// byRedisName has the same with hyphens, as the program asks for most. That saves making the snake case.
+	byRedisName map[string]*Key
 }
 
 var allKeys = sync.OnceValue(func() *table {
-	t := &table{byName: map[string]*Key{}}
+	t := &table{byName: map[string]*Key{}, byRedisName: map[string]*Key{}}
 	add := func(rows []Key) {
 		for i := range rows {
 			k := &rows[i]
@@ -134,7 +136,7 @@ var allKeys = sync.OnceValue(func() *table {
 				if t.byName[name] != nil {
 					panic("config: two keys are named " + name)
 				}
-				t.byName[name] = k
+				t.byName[name], t.byRedisName[strings.ReplaceAll(name, "_", "-")] = k, k
 			}
 		}
 	}
@@ -150,7 +152,12 @@ var allKeys = sync.OnceValue(func() *table {
 func Keys() []*Key { return slices.Clone(allKeys().keys) }
 
 // Lookup finds a setting by any of its names, with dashes or underscores.
-func Lookup(name string) *Key { return allKeys().byName[snake(name)] }
+func Lookup(name string) *Key {
+	if k := allKeys().byRedisName[name]; k != nil {
+		return k
+	}
+	return allKeys().byName[snake(name)]
+}
 
 // lookupSource is Lookup for the places a person writes to, where a secret can
 // also be given as the name of a file that holds it.

@@ -133,7 +133,7 @@ func describeServer(c *engine.Context) error {
 	w.BulkString("mode")
 	w.BulkString(c.Engine.Mode())
 	w.BulkString("role")
-	if role, _ := c.Engine.ShownRole(); role.Replica {
+	if c.Engine.IsShownAsReplica() {
 		w.BulkString("replica")
 	} else {
 		w.BulkString("master")
