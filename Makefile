@@ -169,11 +169,22 @@ check: lint
 lint:
 	GO="$(GO)" LMDB="$(LMDB_TAG)" LMDB_BINDINGS="$(LMDB_BINDINGS)" ROCKSDB="$(ROCKSDB)" .ci/lint
 
-# Compares with the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for about two hours.
+# The last release, built by its own Makefile.
+RELEASE_BIN := bin/hyperkv-release
+$(RELEASE_BIN): internal/testkit/released.go
+	dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && git archive $$(sed -n 's/^const LastReleaseCommit = "\(.*\)"/\1/p' $<) | tar -xC "$$dir" && \
+		GOFLAGS= $(MAKE) -C "$$dir" build BIN="$(abspath $@)"
+
+# Compares only with the last release, on the loads that match LOADS, and writes nothing down.
+.PHONY: bench-release
+bench-release: build $(RELEASE_BIN)
+	$(BIN) bench --sweep --test-time 50ms --no-peers --previous $(RELEASE_BIN) --loads '$(value LOADS)'
+
+# Compares with the last release and the peers in REDIS8 and VALKEY9, or else on PATH, and writes the figures down. It needs a quiet machine for about two hours.
 # Both sweeps use one binary: built after the first has written its files, it would report a commit "with changes".
 bench: export GOFLAGS += -buildvcs=auto
-bench: build
-	$(BIN) bench --sweep --test-time 50ms --out bench/RESULTS.md --raw bench/sweep.json
+bench: build $(RELEASE_BIN)
+	$(BIN) bench --sweep --test-time 50ms --previous $(RELEASE_BIN) --out bench/RESULTS.md --raw bench/sweep.json
 	$(MAKE) --assume-old=build bench-disk
 
 # The same for the storage backends, beside the Kvrocks in KVROCKS or on PATH. It needs about 8 GB of disk.

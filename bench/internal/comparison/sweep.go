@@ -60,6 +60,8 @@ type SweepLoad struct {
 	Requests int64 `json:"requests"`
 	// Turns are by server, as in Sweep.Servers.
 	Turns []SweepTurns `json:"turns"`
+	// Again is a second measurement, on new processes, of a load that was dearer than on another build.
+	Again *SweepLoad `json:"again,omitempty"`
 }
 
 // SweepTurns has a value for each round, or the error reply of a server that cannot run the load.
@@ -108,7 +110,23 @@ func RunSweep(ctx context.Context, plan Plan, pattern string) (*Sweep, error) {
 		s.sweep.Loads = append(s.sweep.Loads, measured)
 		plan.Progress("%d/%d  %s", i+1, len(chosen), s.sweep.line(measured))
 	}
-	return s.sweep, nil
+	return s.sweep, s.repeatDearer(ctx, chosen)
+}
+
+// repeatDearer measures again the loads that were dearer than on another build. Among hundreds of loads, the noise alone makes some so.
+func (s *sweeper) repeatDearer(ctx context.Context, chosen []loads.Load) error {
+	for i, l := range chosen {
+		if first := &s.sweep.Loads[i]; s.sweep.isDearer(*first) {
+			s.stop()
+			again, err := s.measure(ctx, l)
+			if err != nil {
+				return err
+			}
+			first.Again = &again
+			s.plan.Progress("again  %s", s.sweep.line(again))
+		}
+	}
+	return nil
 }
 
 // forSweep returns the plan with the defaults of a sweep, or why no sweep can run with it.

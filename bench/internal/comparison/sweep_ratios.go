@@ -65,6 +65,16 @@ func (s *Sweep) Control(l SweepLoad) PairedRatio {
 	return pairUp(l.Turns[len(l.Turns)-1].CPUMicros, l.Turns[s.ControlOf].CPUMicros)
 }
 
+// DearerPercent is by how much a load may cost more than on another build.
+const DearerPercent = 7
+
+func (s *Sweep) isDearer(l SweepLoad) bool { return s.AgainstBuild(l).Median > 1+DearerPercent/100.0 }
+
+// Regressions are the loads that were dearer than that in both measurements.
+func (s *Sweep) Regressions() []SweepLoad {
+	return slices.DeleteFunc(slices.Clone(s.Loads), func(l SweepLoad) bool { return l.Again == nil || !s.isDearer(l) || !s.isDearer(*l.Again) })
+}
+
 // MediansOf returns the median of each load that has the ratio.
 func MediansOf(all []SweepLoad, ratio func(SweepLoad) PairedRatio) (medians []float64) {
 	for _, l := range all {

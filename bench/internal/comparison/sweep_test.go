@@ -152,3 +152,24 @@ func TestSweepOfPartLoadReconnectsAndClusters(t *testing.T) {
 		t.Errorf("%g requests a second were sent, and 1000 were due", rate)
 	}
 }
+
+func TestALoadThatIsDearerThanOnAnotherBuildIsMeasuredAgain(t *testing.T) {
+	testkit.Slow(t)
+	previous := hyperKVServer(t)
+	plan, err := Plan{Subject: previous, Previous: previous.Path, Dir: t.TempDir(), Keys: SweepKeyspace / 100, Connections: 2, Rounds: 3, Duration: time.Millisecond}.forSweep()
+	chosen, _ := chooseLoads("^hget,")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := newSweeper(plan)
+	defer s.stop()
+	for _, cost := range []float64{1.06, 1.08} {
+		s.sweep.Loads = append(s.sweep.Loads, SweepLoad{Turns: []SweepTurns{{CPUMicros: []float64{cost}}, {CPUMicros: []float64{1}}, {CPUMicros: []float64{1}}}})
+	}
+	if err := s.repeatDearer(t.Context(), chosen); err != nil {
+		t.Fatal(err)
+	}
+	if level, dearer := s.sweep.Loads[0].Again, s.sweep.Loads[1].Again; level != nil || dearer == nil || len(dearer.Turns[0].CPUMicros) != plan.Rounds {
+		t.Errorf("measured again: %+v and %+v", level, dearer)
+	}
+}

@@ -97,6 +97,10 @@ func sweepSummary(s *comparison.Sweep) (text string) {
 	}
 	add("the better peer", s.AgainstPeer)
 	add("the other build", s.AgainstBuild)
+	for _, l := range s.Regressions() {
+		text += fmt.Sprintf("Over %d %% dearer than the other build, twice: %s, at %.2f and %.2f; its control %.2f and %.2f.\n", comparison.DearerPercent,
+			l.Name, s.AgainstBuild(l).Median, s.AgainstBuild(*l.Again).Median, s.Control(l).Median, s.Control(*l.Again).Median)
+	}
 	if err := s.Reliable(); err != nil {
 		return text + "NOT RELIABLE: " + err.Error() + ".\n"
 	}

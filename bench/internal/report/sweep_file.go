@@ -31,8 +31,10 @@ func ReadSweep(r io.Reader) (*comparison.Sweep, error) {
 		return nil, errors.New("not the raw data of a sweep: it has no loads, or no control")
 	}
 	for _, l := range s.Loads {
-		if len(l.Turns) != len(s.Servers) {
-			return nil, fmt.Errorf("the load %q has the turns of %d servers, and the sweep has %d", l.Name, len(l.Turns), len(s.Servers))
+		for run := &l; run != nil; run = run.Again {
+			if len(run.Turns) != len(s.Servers) {
+				return nil, fmt.Errorf("the load %q has the turns of %d servers, and the sweep has %d", l.Name, len(run.Turns), len(s.Servers))
+			}
 		}
 	}
 	return s, nil

@@ -75,3 +75,21 @@ func TestANoisySweepIsNotPublished(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyLoadsThatWereDearerTwiceAreNamed(t *testing.T) {
+	s := sweepOf(map[string][4]float64{"TWICE": {1.2, 1, 1, 1}, "ONCE": {1.2, 1, 1, 1}, "LEVEL": {1.06, 1, 1, 1}})
+	s.Servers[2].Brand = comparison.HyperKV
+	for i, l := range s.Loads {
+		if again := map[string]float64{"TWICE": 1.08, "ONCE": 1.06}[l.Name]; again > 0 {
+			s.Loads[i].Again = &sweepOf(map[string][4]float64{l.Name: {again, 1, 1, 1}}).Loads[0]
+		}
+	}
+	var file, text bytes.Buffer
+	if err := WriteSweepJSON(&file, s); err != nil {
+		t.Fatal(err)
+	}
+	read, err := ReadSweep(&file)
+	if err != nil || WriteSweep(&text, read) != nil || strings.Count(text.String(), "twice: ") != 1 || !strings.Contains(text.String(), "twice: TWICE, at 1.20 and 1.08") {
+		t.Errorf("%v\n%s", err, &text)
+	}
+}
