@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"math"
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"hyperkv/internal/rdb"
@@ -17,11 +20,15 @@ import (
 
 // These types read the smallest parts of a jsonRecord. Each refuses what encoding/json would change or drop without a word.
 
-// decodeStrictly refuses unknown fields, since a mistyped "expires_at" would lose the TTL.
+// strictly refuses unknown fields, since a mistyped "expires_at" would lose the TTL.
+var strictly = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true))
+
+// decodeStrictly takes one value of valid JSON, without white space around it.
 func decodeStrictly(text []byte, into any) error {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	err := decoder.Decode(into)
+	if own, is := into.(json.Unmarshaler); is {
+		return own.UnmarshalJSON(text)
+	}
+	err := jsonv2.Unmarshal(text, into, strictly)
 	if wrong, is := errors.AsType[*json.UnmarshalTypeError](err); is {
 		return fmt.Errorf("a JSON %s does not belong here: %.80s", wrong.Value, bytes.Join(bytes.Fields(text), []byte(" ")))
 	}
@@ -36,6 +43,9 @@ var escapes = regexp.MustCompile(`(?i)\\ud[89ab]..\\ud[c-f]..|(\\ud[89a-f]..)|\\
 
 func (t *jsonText) UnmarshalJSON(text []byte) (err error) {
 	switch first := text[0]; {
+	case first == '"' && bytes.IndexByte(text, '\\') < 0:
+		*t = bytes.Clone(text[1 : len(text)-1])
+		return nil
 	case first == '"':
 		var s string
 		err = json.Unmarshal(text, &s)
@@ -67,8 +77,10 @@ type jsonInteger int64
 func (n *jsonInteger) UnmarshalJSON(text []byte) error {
 	digits := strings.Trim(string(text), `"`)
 	whole, err := strconv.ParseInt(digits, 10, 64)
-	if f, failed := strconv.ParseFloat(digits, 64); err != nil && failed == nil && f == math.Trunc(f) && math.Abs(f) <= 1<<53 {
-		whole, err = int64(f), nil
+	if err != nil {
+		if f, failed := strconv.ParseFloat(digits, 64); failed == nil && f == math.Trunc(f) && math.Abs(f) <= 1<<53 {
+			whole, err = int64(f), nil
+		}
 	}
 	if *n = jsonInteger(whole); err != nil || whole < 0 {
 		return fmt.Errorf("%.80s is no whole number from 0 on", text)
@@ -132,8 +144,8 @@ func (id jsonID) less(other jsonID) bool {
 
 // decodeTuple reads an array into some parts, of which the first so many are needed. form describes the array.
 func decodeTuple(text []byte, form string, needed int, parts ...any) error {
-	var elements []json.RawMessage
-	if json.Unmarshal(text, &elements) != nil || len(elements) < needed || len(elements) > len(parts) {
+	elements := appendElements(make([][]byte, 0, 4), text)
+	if len(elements) < needed || len(elements) > len(parts) {
 		return fmt.Errorf("%.80s is not of the form %s", bytes.Join(bytes.Fields(text), []byte(" ")), form)
 	}
 	for i, element := range elements {
@@ -142,4 +154,32 @@ func decodeTuple(text []byte, form string, needed int, parts ...any) error {
 		}
 	}
 	return nil
+}
+
+// An arrayReader divides arrays. Making a decoder costs more than reading a tuple.
+type arrayReader struct {
+	text    bytes.Buffer
+	decoder jsontext.Decoder
+}
+
+var idleArrayReaders = sync.Pool{New: func() any { return new(arrayReader) }}
+
+// appendElements appends the elements of valid JSON, borrowed, if that is an array.
+func appendElements(elements [][]byte, text []byte) [][]byte {
+	r := idleArrayReaders.Get().(*arrayReader)
+	defer idleArrayReaders.Put(r)
+	r.text = *bytes.NewBuffer(text)
+	r.decoder.Reset(&r.text, strictly)
+	if open, _ := r.decoder.ReadToken(); open.Kind() != '[' {
+		return elements
+	}
+	for r.decoder.PeekKind() != ']' {
+		element, err := r.decoder.ReadValue()
+		if err != nil {
+			break
+		}
+		end := int(r.decoder.InputOffset())
+		elements = append(elements, text[end-len(element):end])
+	}
+	return elements
 }
