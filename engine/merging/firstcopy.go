@@ -10,6 +10,16 @@ func (b *Book) noteCopy(site uint8, p *partition) {
 	b.copied[site].Add(p.number)
 }
 
+// reviewCopy is noteCopy for a partition that has all that a site has last reported. That may have come from a third site since, and
+// then the reporting site has nothing left to send.
+func (b *Book) reviewCopy(site uint8, p *partition) {
+	if b.copied[site] == nil || !b.copied[site].Has(p.number) {
+		if report := p.report(site); report != nil && p.seen.Covers(report.Seen) {
+			b.noteCopy(site, p)
+		}
+	}
+}
+
 // HasCopyOf reports whether each partition has caught up with a site at least once since the Book was opened.
 func (b *Book) HasCopyOf(site int) bool {
 	copied := b.copied[uint8(site)]

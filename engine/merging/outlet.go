@@ -201,8 +201,8 @@ func (o *Outlet) Hear(frame []byte) error {
 			p.progress.Withdraw()
 			o.makeDue(number)
 		}
-		if r.Err() == nil && p.seen.Covers(report.Seen) {
-			o.book.noteCopy(o.site, p)
+		if r.Err() == nil {
+			o.book.reviewCopy(o.site, p)
 		}
 	}
 	r.Require(o.heard || len(o.due) == o.partitions.Len())
@@ -224,7 +224,7 @@ func (o *Outlet) tick() {
 	}
 	for number := range o.partitions.All {
 		p, to := o.book.partitions[number], o.peers[number]
-		if o.changed.bytes > 0 && !o.isDue.Has(number) && !to.wanted {
+		if o.book.reviewCopy(o.site, p); o.changed.bytes > 0 && !o.isDue.Has(number) && !to.wanted {
 			o.changed.prune(number, to.seen)
 			o.unlistRelayed(number)
 		}

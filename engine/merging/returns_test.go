@@ -34,6 +34,21 @@ func TestNewSiteGetsAllAndKeepsItsOwn(t *testing.T) {
 	w.finish()
 }
 
+func TestCopyOfASiteMayArriveThroughAThird(t *testing.T) {
+	w := newWorld(t, 1, 2, "k")
+	relay, writer := w.sites[0], w.sites[1]
+	w.tells("2 SET k v; sync")
+	late := w.addSite()
+	w.carry(late, writer, stepReport|stepHear)
+	w.exchange(late, relay)
+	late.each(func(b *Book) {
+		if !b.HasCopyOf(writer.number) {
+			t.Error("site 3 awaits a copy of which it has all")
+		}
+	})
+	w.finish()
+}
+
 func TestSiteThatWasLeftBehindLosesNoWriteAndBringsNothingBack(t *testing.T) {
 	w := newWorld(t, 2, 3, "k", "l", "m", "gone", "renewed")
 	w.tells("1 SET gone v; 1 SET renewed old PX 500; " + allTypes + "; 3 INCR k; sync")
