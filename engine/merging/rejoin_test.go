@@ -524,6 +524,22 @@ func TestHeldSiteTakesAFloorThatArrivesWidened(t *testing.T) {
 	w.finish()
 }
 
+func TestHeldSiteThatLosesItsDataDuringALargeLoadGetsBackWhatItHasSent(t *testing.T) {
+	w := hotWorld(t, 2)
+	server, held := w.sites[0], w.sites[1]
+	held.isHeld = true
+	held.restart(0)
+	w.exchange(server, held)
+	held.fillHot(300)
+	w.stepUntil(held, server, 1)
+	held.restart(len(held.records))
+	server.do("SET", "{hot}", "v")
+	if w.exchange(server, held); held.ask("DBSIZE") != server.ask("DBSIZE") {
+		w.fail("the held site has %s of %s keys", held.ask("DBSIZE"), server.ask("DBSIZE"))
+	}
+	w.finish()
+}
+
 // Each site has settled values that the other has never seen.
 func TestSettledValuesThatTheSenderLacksStayAsTheyAre(t *testing.T) {
 	values := []string{"SET K a", "SET K b PXAT 1800000090000", "INCRBY K 7", "HSET K f a g b h c", "ZADD K 1 a 2 b", "RPUSH K a b c", "XADD K 5 f a",

@@ -25,7 +25,7 @@ import (
 // relays what it has. If the writer has lost the rest, it claims all its dots once it has those parts (hasAllOwnChanges). If it is gone
 // for good, the ranges stay ahead, because nobody knows what it had. Their tombstones are collected all the same (markStalledPass).
 //
-// A site below dotsLevel knows no ranges: it is sent any load at once, and nothing while ranges are ahead. pieces.go divides a large key.
+// A site below dotsLevel knows no ranges: it sends and is sent any load at once, and is sent nothing while ranges are ahead. pieces.go divides a large key.
 
 // A pass is the progress of an outlet through the ranges of one partition. The zero value has not begun.
 type pass struct {
@@ -77,7 +77,7 @@ func (o *Outlet) plan(number int) {
 	if to.step.To.IsZero() {
 		to.step.To = ledger.End
 	}
-	if to.step.To = earlier(to.step.To, ledger.Bound{Range: to.listing.to()}); o.level < dotsLevel {
+	if to.step.To = earlier(to.step.To, ledger.Bound{Range: to.listing.to()}); !o.maySendSteps() {
 		return
 	}
 	if most := to.wish.rangesMax(); most > 0 {
@@ -87,6 +87,10 @@ func (o *Outlet) plan(number int) {
 		to.step.To = o.endOfStep(number, bound)
 	}
 }
+
+// maySendSteps is false if either site is below dotsLevel. A peer that has ranges ahead sends nothing to such a site, which would never
+// get its partition back if it lost its data in the middle of a pass.
+func (o *Outlet) maySendSteps() bool { return o.level >= dotsLevel && !o.book.levels.seemsOlder }
 
 // isInPass reports whether some steps of a partition have been sent, and others have not.
 func (o *Outlet) isInPass(number int) bool { return !o.peers[number].step.From.IsZero() }

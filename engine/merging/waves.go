@@ -74,7 +74,7 @@ func (o *Outlet) narrow(s *search) {
 	if bytesMax > 0 && o.isListing() {
 		wave, bytesMax = s.partitions, max(bytesMax, o.book.atomicLoad())
 	}
-	if bytesMax == 0 || o.changed.bytes <= bytesMax || o.level < dotsLevel || wave.Len() != 1 {
+	if bytesMax == 0 || o.changed.bytes <= bytesMax || !o.maySendSteps() || wave.Len() != 1 {
 		return
 	}
 	for number := range wave.All {

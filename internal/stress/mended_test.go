@@ -110,6 +110,8 @@ var mendedStories = []string{
 	"seed=6288 setup=three-sites policy=allkeys-lrm shards=1 disk=advised apps=queue,publisher value=1MiB collections=few tags=hot fill=100% events=loss@0:7-10 then=refill",
 	// Sites that were apart merged a large collection at once.
 	"seed=754377 setup=two-sites policy=allkeys-arc limits=tenant apps=sessions,autocomplete value=100B collections=few fill=400% when=while-loading events=firewall@2:5-10,empty-volume@2:0-2,stop@2:6-11,unpeer@2:3-9",
+	// A short frame with the removals of many values that are on disk.
+	"seed=919530 setup=three-sites backend=lmdb shards=8 apps=queue value=1MiB collections=many tags=hot fill=400%",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {
