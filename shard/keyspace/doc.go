@@ -21,6 +21,7 @@
 //
 //	record.go, bucket.go  the layout of a key and of the index; package object lays out collections
 //	deadlines.go          the order in which keys expire
+//	expiry.go             how a key changes its place in that, and comes due
 //	scan.go               the cursor of SCAN within one database
 //	cut.go                the bit of each record that says whether a snapshot has taken it
 //	text.go               a copy-on-write view of a long string, for a snapshot
