@@ -34,9 +34,9 @@
 // until the removal is causally stable. A collection that is removed as a whole leaves one tombstone (clear.go).
 // In a cache, a key that was never sent leaves none (unsent.go), and a backlog evicts little (catchup.go).
 //
-// Nothing of a link is stored: a new link, or one whose roll is over its bound, searches the ledger for what the other site has not seen (unlisted.go, search.go). A site that lacks
-// collected tombstones, as a new site does, is sent whole partitions (takewhole.go, rejoin.go). A large load travels in ranges of keys
-// and members (steps.go, pieces.go). settled.go has the rule for
+// Nothing of a link is stored: a new link, or one whose roll is over its bound, searches the ledger for what the other site has not seen
+// (unlisted.go, search.go). A site that lacks collected tombstones, as a new site does, is sent whole partitions (takewhole.go, rejoin.go).
+// A large load travels in ranges of keys and members (steps.go, pieces.go). settled.go has the rule for
 // values whose dots an earlier release has dropped. With a storage backend, each end prefetches
 // the values that a frame needs (fetch.go, paged.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
 // are searched in waves (waves.go). A value that the backend cannot read is fetched from a peer (unreadable.go).
