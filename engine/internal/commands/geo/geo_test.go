@@ -259,7 +259,7 @@ func TestPlacesAreOrderedByTheirExactDistances(t *testing.T) {
 		middle := cellOf(point{(2*r.Float64() - 1) * 170, (2*r.Float64() - 1) * 80}, latMax, stepMax).center()
 		s := shape{center: middle, radius: math.Inf(1), unit: 1}
 		s.prepare()
-		n := nearest{order: order(1 + r.IntN(2)), shape: &s}
+		n := nearest{order: order(1 + r.IntN(2)), shape: s}
 		for range 5 {
 			size := math.Exp(-14 * r.Float64())
 			east, north := r.NormFloat64()*size, r.NormFloat64()*size

@@ -320,8 +320,8 @@ type place struct {
 
 // run returns the places that the search asks for, in the order that it asks for. They are appended to room, which is empty.
 func (s *search) run(index *object.ZSetView, room []ranked) []ranked {
-	found := nearest{order: s.order, max: int(s.count), any: s.any, places: room, shape: &s.shape}
 	s.prepare()
+	found := nearest{order: s.order, max: int(s.count), any: s.any, places: room, shape: s.shape}
 	last := cell{}
 	for _, c := range s.cells() {
 		// Neighbours around the world can be one and the same, and then follow
@@ -354,7 +354,7 @@ type nearest struct {
 	max   int // 0: all
 	any   bool
 	found int
-	shape *shape
+	shape shape // a copy, since a pointer would move the search to the heap
 	// places is a heap once there are max of them: the root is the one that would
 	// come last.
 	places []ranked
