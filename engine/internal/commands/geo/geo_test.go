@@ -192,6 +192,9 @@ func TestGauge(t *testing.T) {
 		if _, ok := s.contains(p); ok != want {
 			t.Fatalf("%v in %+v, %v away: %v", p, s, edge, ok)
 		}
+		if stored := scoreOf(p); want && s.metersTo(stored) != distance(s.center, pointOf(stored)) {
+			t.Fatalf("%v away, want %v", s.metersTo(stored), distance(s.center, pointOf(stored)))
+		}
 		if want {
 			in++
 		} else {
