@@ -8,13 +8,13 @@ import (
 	"hyperkv/shard/object"
 )
 
-// A Preview is the beginning of a value that stays on disk: all of a collection with few members, the length of one
-// with many, or the first bytes of a string.
+// A Preview is the beginning of a value that stays on disk: all of a short collection, the length of one with many
+// members, or the first bytes of a string. A collection with few, but long members is Paged, and left to ShowInParts.
 type Preview struct {
 	Stub
 	// Text is the beginning of a string.
 	Text []byte
-	// Members is the length of a collection that was not read. It is 0 for one that Show can show.
+	// Members is the length of a collection that has many. It is 0 for any other.
 	Members int
 	// ReadBytes is about how much was read.
 	ReadBytes int
@@ -22,8 +22,11 @@ type Preview struct {
 	value Segments
 }
 
-// ReadPreview reads at least textBytes of a string, and a collection unless it is long and has more than membersMax
-// members. It needs no turn, and loads nothing into a database.
+// previewBytesMax is the size of the largest collection that a Preview has whole.
+const previewBytesMax = 1 << 20
+
+// ReadPreview reads at least textBytes of a string, and a collection unless it is long. Of more than membersMax
+// members it gives the length. It needs no turn, and loads nothing into a database.
 func (set *Set) ReadPreview(stub Stub, textBytes, membersMax int) (p Preview, err error) {
 	b := set.Backend()
 	p.Stub = stub
@@ -63,7 +66,8 @@ func (p *Preview) readPrefix(from Backend, textBytes, membersMax int) (done bool
 	if p.ReadBytes = len(head.Head); err == nil && members > membersMax {
 		p.Members = members
 	}
-	return p.Members > 0, err
+	p.Paged = p.Members == 0 && p.Bytes > previewBytesMax
+	return p.Members > 0 || p.Paged, err
 }
 
 func (p *Preview) takeText(from Segments, textBytes int) error {
@@ -87,21 +91,48 @@ var errNotRead = errors.New("only its beginning was read")
 
 // Show shows a collection that was read whole, borrowed.
 func (p *Preview) Show(on *Bench, visit func(*Collection)) error {
-	if p.Type == object.String || p.Members > 0 {
+	if p.Type == object.String || p.Members > 0 || p.Paged {
 		return errNotRead
 	}
 	return on.Show(&p.Stub, p.value, func(_ keyspace.Entry, v *Collection) { visit(v) })
 }
 
-// PreviewNow calls use with the Preview of a stub, which is read while the shard waits. If that or use fails, the
-// command ends as if it could not load the value. Owned by the turn.
-func (s *Shard) PreviewNow(stub keyspace.Entry, textBytes, membersMax int, use func(*Preview) error) {
-	s.disk.counts.readUnderTurn.Add(1)
-	p, err := s.set.ReadPreview(StubOf(stub), textBytes, membersMax)
-	if err == nil {
-		err = use(&p)
+// ShowInParts shows the collection under a key as it is now, with a few leaves in memory at a time. It shows nothing unless the
+// value is OnDisk and stored in segments. The caller holds no turn, and neither does visit.
+func (s *Shard) ShowInParts(on *Bench, database int, key []byte, visit func(*Collection)) (err error) {
+	var stub Stub
+	var view View
+	s.visit(func() {
+		s.eachNeeded([]Need{{Database: database, Key: key, Hash: Hash(key)}}, func(_ int, e keyspace.Entry) {
+			if OnDisk(e) && !e.IsString() && tagOf(e).address().Parted {
+				stub = s.stubInParts(e)
+				view, err = s.set.Backend().View()
+			}
+		})
+	})
+	if view == nil {
+		return err
 	}
-	if err != nil {
-		panic(readFailure{stub.Key(), err})
+	defer view.Close()
+	stub.Name = key
+	return on.ShowPaged(&stub, view, func(_ keyspace.Entry, v *Collection) { visit(v) })
+}
+
+// ShowInPartsNow is ShowInParts for such an entry, inside ReadNow.
+func (s *Shard) ShowInPartsNow(on *Bench, e keyspace.Entry, visit func(*Collection)) error {
+	stub := s.stubInParts(e)
+	return on.ShowPaged(&stub, s.set.Backend(), func(_ keyspace.Entry, v *Collection) { visit(v) })
+}
+
+func (s *Shard) stubInParts(e keyspace.Entry) Stub {
+	return s.set.stubOf(e, s.set.disk.Load().written.Load(), 0, shelveInMemory)
+}
+
+// ReadNow calls read, which reads the value of a key while the shard waits. If that fails, the command ends as if it could
+// not load the value. Owned by the turn.
+func (s *Shard) ReadNow(key []byte, read func() error) {
+	s.disk.counts.readUnderTurn.Add(1)
+	if err := read(); err != nil {
+		panic(readFailure{key, err})
 	}
 }

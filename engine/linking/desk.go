@@ -189,15 +189,16 @@ func (a *auditor) tick(d *Desk) {
 		return
 	}
 	start := time.Now()
-	var needs shard.Needs
-	var book *merging.Book
+	var awaitsDisk *merging.Book
 	step := func(b *merging.Book) (more bool) {
-		book, a.walking = b, b.Audit(&needs)
-		return a.walking && needs == nil
+		if a.walking = b.Audit(); b.AuditAwaitsDisk() {
+			awaitsDisk = b
+		}
+		return a.walking && awaitsDisk == nil
 	}
-	if d.steps(start.Add(auditTime), step); needs != nil {
-		book.ReadAudited()
-		_ = d.do(func(b *merging.Book) { a.walking = b.Audit(nil) })
+	if d.steps(start.Add(auditTime), step); awaitsDisk != nil {
+		awaitsDisk.ReadAudited()
+		_ = d.do(func(b *merging.Book) { a.walking = b.Audit() })
 		a.debt = time.Since(start)
 	}
 	a.took += time.Since(start)

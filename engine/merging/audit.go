@@ -5,7 +5,6 @@ import (
 
 	"hyperkv/internal/topology"
 	"hyperkv/shard"
-	"hyperkv/shard/keyspace"
 	"hyperkv/shard/ledger"
 	"hyperkv/shard/object"
 )
@@ -42,11 +41,9 @@ type peerDigest struct {
 type audit struct {
 	walk *dataWalk // nil between two
 	// cold are the keys that it has met on disk, of which ReadAudited has read the first so many.
-	cold []coldKey
-	read int
-	// paged are the keys that a Digester has to load whole first, which loadsPaged says.
-	paged      []named
-	loadsPaged bool
+	cold       []coldKey
+	read       int
+	coldReader *contentReader
 }
 
 // A runningSum is what an audit has found of one partition so far.
@@ -77,13 +74,6 @@ func (d *digest) sumAt(level int) uint64 {
 	return sum
 }
 
-// Of a large value, only so many members or bytes count, so that no key holds the turn for long: of a collection with
-// more only its length.
-const (
-	auditMembersMax = 4 << 10
-	auditBytesMax   = 64 << 10
-)
-
 // Audited says that there are digests of all partitions as they are.
 func (b *Book) Audited() bool {
 	for _, p := range b.mine {
@@ -104,18 +94,17 @@ func (p *partition) auditedSum() *runningSum {
 
 // sumKey adds a key to a sum, now or when its value has been read from disk.
 func (a *audit) sumKey(k *key, sum *runningSum) {
-	if e := k.shallowEntry(); e.Exists() && e.IsStub() && !k.mayDiffer(e) {
-		a.postpone(k, e)
-	} else if k.needsLeaves(e) {
-		a.notePaged(k, sum)
+	if e := k.shallowEntry(); k.sumsFromDisk(e) {
+		if a.cold = append(a.cold, k.coldKeyOf(e)); a.coldReader == nil {
+			a.coldReader = &contentReader{value: k.contentReader().value}
+		}
 	} else {
 		sum.add(typeOf(e), k.sumOf(e, nil))
 	}
 }
 
-// Audit takes a step of a walk, which it begins if need be, and says whether there is more of that. It adds to needs
-// the values on disk that the next steps are going to read: see ReadAudited.
-func (b *Book) Audit(needs *shard.Needs) (more bool) {
+// Audit takes a step of a walk, which it begins if need be, and says whether there is more of that. See also AuditAwaitsDisk.
+func (b *Book) Audit() (more bool) {
 	a := &b.audit
 	if a.walk == nil {
 		a.walk = new(dataWalk)
@@ -124,7 +113,7 @@ func (b *Book) Audit(needs *shard.Needs) (more bool) {
 		}
 	}
 	if len(a.cold) > 0 {
-		b.auditCold(needs)
+		a.sumCold(b, (*partition).auditedSum)
 		return true
 	}
 	some := slices.ContainsFunc(b.mine, func(p *partition) bool { return p.auditedSum() != nil })
@@ -165,60 +154,6 @@ func (b *Book) Digest(partitions PartitionSet) (sum uint64) {
 	}); {
 	}
 	return sum
-}
-
-func mix(a, b uint64) uint64 {
-	x := (a ^ a>>29 ^ b) * 0xbf58476d1ce4e5b9
-	return x ^ x>>32
-}
-
-// sumOf is the sum of all that sites must agree on, for the key's entry. The bench is needed only for a stub.
-func (k *key) sumOf(e keyspace.Entry, bench *shard.Bench) (sum uint64) {
-	switch {
-	case !e.Exists():
-	case k.mayDiffer(e):
-		sum = k.sumOfRecord(e) + k.sumOfJournal()
-	case e.IsStub():
-		k.shard.PreviewNow(e, auditBytesMax, auditMembersMax, func(p *shard.Preview) (err error) {
-			sum, err = k.sumPreview(e, p, bench)
-			return err
-		})
-	case e.IsString():
-		text := k.shownText(e).Bytes
-		sum = sumText(k.sumOfRecord(e), len(text), text)
-	default:
-		sum = k.sumMembers(k.sumOfRecord(e), e.Type())
-	}
-	return sum
-}
-
-// mayDiffer reports whether sites that agree may have different contents in a value, so that a sum leaves the content out.
-func (k *key) mayDiffer(e keyspace.Entry) bool { return journalOf(e.Type()) != nil && !k.sumsAsOlder }
-
-func (k *key) sumOfRecord(e keyspace.Entry) uint64 {
-	return mix(mix(mix(k.reader.FirstHash, uint64(k.database)), uint64(e.Type())), uint64(e.Deadline()))
-}
-
-// sumText adds a string of a length to a sum. The text has at least its first auditBytesMax bytes.
-func sumText(sum uint64, length int, text []byte) uint64 {
-	return mix(mix(sum, uint64(length)), shard.Hash(text[:min(len(text), auditBytesMax)]))
-}
-
-// sumMembers adds the key's collection to a sum.
-func (k *key) sumMembers(sum uint64, t object.Type) uint64 {
-	members := uint64(t.Layout().Len(k.collection(k.database, t), k.reader.Limits(), k.reader.Now))
-	if members <= auditMembersMax && t == object.JSON {
-		d := k.openDocument()
-		members += sumOfNode(d, d.Root())
-	} else if members <= auditMembersMax {
-		k.eachShown(func(name []byte, v ledger.Value) {
-			if kindOf(name).Auxiliary { // a group is ahead where it is read
-				v.Bytes = nil
-			}
-			members += mix(mix(shard.Hash(name), shard.Hash(v.Bytes[:min(len(v.Bytes), auditBytesMax)])), uint64(v.Deadline))
-		})
-	}
-	return mix(sum, members)
 }
 
 // compare finds partitions that differ from those of the other site. Both sites take them whole: see key.heal.

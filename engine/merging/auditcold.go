@@ -3,7 +3,6 @@ package merging
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"sync"
 
 	"hyperkv/shard"
@@ -12,15 +11,15 @@ import (
 )
 
 // An audit loads no value into the keyspace, where it would push out those that clients use. A key whose value is on
-// disk waits in audit.cold until ReadAudited has read what its sum needs, without the turn.
+// disk waits in audit.cold until ReadAudited has summed its content, without the turn and in parts if it is long.
 
 // A coldKey is such a key.
 type coldKey struct {
 	database  int
 	partition *partition
-	stub      shard.Stub
 	preview   shard.Preview
-	err       error // of reading the preview
+	content   content
+	err       error // of reading the value
 }
 
 const (
@@ -29,120 +28,109 @@ const (
 	auditReadersMax = 16
 )
 
-func (a *audit) postpone(k *key, stub keyspace.Entry) {
-	c := coldKey{database: k.database, partition: k.partition, stub: shard.StubOf(stub)}
-	c.stub.Name = bytes.Clone(k.name)
-	a.cold = append(a.cold, c)
+// sumsFromDisk reports whether the sum of the key's entry needs something that is only on disk.
+func (k *key) sumsFromDisk(e keyspace.Entry) bool {
+	if !e.Exists() || !shard.OnDisk(e) || k.mayDiffer(e) {
+		return false
+	}
+	return e.IsStub() || e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now) <= auditMembersMax
 }
 
-var errPaged = errors.New("the value is paged")
-
-// needsLeaves reports whether the sum of a value in memory needs leaves that are only on disk.
-func (k *key) needsLeaves(e keyspace.Entry) bool {
-	return isPaged(e) && e.Type().Layout().Len(k.collection(k.database, e.Type()), k.reader.Limits(), k.reader.Now) <= auditMembersMax
+func (k *key) coldKeyOf(e keyspace.Entry) coldKey {
+	c := coldKey{database: k.database, partition: k.partition, preview: shard.Preview{Stub: shard.StubOf(e)}}
+	c.preview.Name, c.preview.Paged = bytes.Clone(k.name), !e.IsStub()
+	return c
 }
 
-// notePaged is sumKey for such a value. The audit leaves its partition without a digest.
-func (a *audit) notePaged(k *key, sum *runningSum) {
-	if a.loadsPaged {
-		a.paged = append(a.paged, named{database: k.database, key: bytes.Clone(k.name)})
-	} else {
-		sum.err = errPaged
+func (c *coldKey) readPreview(set *shard.Set) {
+	if !c.preview.Paged {
+		c.preview, c.err = set.ReadPreview(c.preview.Stub, auditBytesMax, auditMembersMax)
 	}
 }
 
-// ReadAudited reads some of the values that Audit has added to its needs, for the next call of Audit. It needs no turn,
-// and belongs to the goroutine that calls Audit.
-func (b *Book) ReadAudited() { b.audit.readCold(b.shard.Set()) }
+// sumPreview follows readPreview. inParts shows a collection that is too long for a preview.
+func (c *coldKey) sumPreview(r *contentReader, bench *shard.Bench, inParts func(visit func(*shard.Collection)) error) {
+	visit := func(v *shard.Collection) { c.content = r.ofCollection(v) }
+	switch p := &c.preview; {
+	case c.err != nil:
+	case p.Type == object.String:
+		c.content = contentOfText(p.Text)
+	case p.Members > 0:
+		c.content = content{of: p.Type, sum: uint64(p.Members)}
+	case p.Paged:
+		c.err = inParts(visit)
+	default:
+		c.err = p.Show(bench, visit)
+	}
+}
 
-func (a *audit) readCold(set *shard.Set) {
+// contentNow reads the content of a value on disk while the shard waits.
+func (k *key) contentNow(e keyspace.Entry, bench *shard.Bench) content {
+	c := k.coldKeyOf(e)
+	k.shard.ReadNow(k.name, func() error {
+		c.readPreview(k.shard.Set())
+		c.sumPreview(k.contentReader(), bench, func(visit func(*shard.Collection)) error { return k.shard.ShowInPartsNow(bench, e, visit) })
+		return c.err
+	})
+	return c.content
+}
+
+// AuditAwaitsDisk reports whether ReadAudited has to come before the next step of Audit.
+func (b *Book) AuditAwaitsDisk() bool { return len(b.audit.cold) > 0 && b.audit.read == 0 }
+
+// ReadAudited reads some of the values that Audit has met on disk. The caller holds no turn, and is the goroutine that calls Audit.
+func (b *Book) ReadAudited() { b.audit.readCold(b.shard) }
+
+func (a *audit) readCold(s *shard.Shard) {
+	set, first := s.Set(), a.read
 	set.LongAhead()
 	var reading sync.WaitGroup
-	defer reading.Wait()
 	readers := make(chan struct{}, auditReadersMax)
 	for readBytes := 0; a.read < len(a.cold) && readBytes < auditReadBytes; a.read++ {
 		c := &a.cold[a.read]
-		read := func() { c.preview, c.err = set.ReadPreview(c.stub, auditBytesMax, auditMembersMax) }
-		if c.stub.Parted { // how much it takes is known only afterwards
-			read()
+		if !c.preview.Parted {
+			readBytes += c.preview.Bytes
+			readers <- struct{}{}
+			reading.Go(func() {
+				c.readPreview(set)
+				<-readers
+			})
+		} else if c.readPreview(set); c.preview.Paged { // how much it takes is known only afterwards
+			readBytes = auditReadBytes
+		} else {
 			readBytes += c.preview.ReadBytes
-			continue
 		}
-		readBytes += c.stub.Bytes
-		readers <- struct{}{}
-		reading.Go(func() {
-			read()
-			<-readers
+	}
+	reading.Wait()
+	var bench shard.Bench
+	defer bench.Close()
+	for i := first; i < a.read; i++ {
+		c := &a.cold[i]
+		c.sumPreview(a.coldReader, &bench, func(visit func(*shard.Collection)) error {
+			return s.ShowInParts(&bench, c.database, c.preview.Name, visit)
 		})
 	}
 }
 
-// auditCold is the step of an audit that has cold keys. It sums those that were read. If there are none it asks for
-// them in needs, or without needs reads them under the turn.
-func (b *Book) auditCold(needs *shard.Needs) {
-	a := &b.audit
-	switch {
-	case a.read > 0:
-	case needs == nil:
-		b.ReadAudited()
-	default:
-		for _, c := range a.cold {
-			needs.Add(b.shard.Set(), c.database, c.stub.Name)
-		}
-		return
-	}
-	a.sumCold(b, (*partition).auditedSum)
-}
-
 // sumCold adds the keys that were read to the sums of their partitions, where those are not nil.
 func (a *audit) sumCold(b *Book, sumOf func(*partition) *runningSum) {
-	var bench shard.Bench
-	defer bench.Close()
-	for i := range a.cold[:a.read] {
-		c := &a.cold[i]
+	for _, c := range a.cold[:a.read] {
 		all := sumOf(c.partition)
 		if all == nil {
 			continue
 		}
-		k := b.open(c.database, c.stub.Name, c.partition)
-		var sum uint64
-		e := k.shallowEntry()
-		switch {
-		case k.needsLeaves(e):
-			a.notePaged(k, all)
-			continue
-		case !e.Exists() || !e.IsStub():
-			sum, c.err = k.sumOf(e, nil), nil
-		case c.err == nil && c.preview.Type == e.Type(): // or else the key has been replaced meanwhile
-			sum, c.err = k.sumPreview(e, &c.preview, &bench)
+		k := b.open(c.database, c.preview.Name, c.partition)
+		switch e := k.shallowEntry(); {
+		case !k.sumsFromDisk(e) || c.err == nil && c.content.of != e.Type(): // it has been loaded or replaced meanwhile
+			a.sumKey(k, all)
+		case c.err == nil:
+			all.add(e.Type(), k.sumWith(e, c.content))
+		default:
+			if all.err = cmp.Or(all.err, c.err); isCorrupt(c.err) {
+				k.seekCopy(c.err)
+			}
 		}
-		if isCorrupt(c.err) {
-			k.seekCopy(c.err)
-		}
-		all.add(typeOf(e), sum)
-		all.err = cmp.Or(all.err, c.err)
 	}
 	clear(a.cold[:a.read])
 	a.cold, a.read = a.cold[a.read:], 0
-}
-
-// sumPreview is sumOf for a stub whose preview was read.
-func (k *key) sumPreview(stub keyspace.Entry, p *shard.Preview, bench *shard.Bench) (sum uint64, err error) {
-	switch sum = k.sumOfRecord(stub); {
-	case p.Type == object.String:
-		return sumText(sum, stub.StringLen(), p.Text), nil
-	case p.Members > 0:
-		return mix(sum, uint64(p.Members)), nil
-	}
-	err = k.showPreview(p, bench, func() { sum = k.sumMembers(sum, p.Type) })
-	return sum, err
-}
-
-// showPreview lets the preview of a collection stand in for the key's data during a call.
-func (k *key) showPreview(p *shard.Preview, bench *shard.Bench, read func()) error {
-	return p.Show(bench, func(v *shard.Collection) {
-		k.benched = v
-		defer func() { k.benched = nil }()
-		read()
-	})
 }

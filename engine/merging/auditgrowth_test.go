@@ -25,7 +25,7 @@ func TestAuditOfAGrowingTablePublishesNoWrongDigest(t *testing.T) {
 				added++
 				s.ask("SET", "{busy}"+strconv.Itoa(added), "v")
 			}
-			s.each(func(b *Book) { b.Audit(nil) })
+			s.each(func(b *Book) { b.Audit() })
 		}
 		for _, b := range s.books {
 			for _, p := range b.mine {

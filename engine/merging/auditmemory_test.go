@@ -21,7 +21,7 @@ func TestAuditFreesItsColdKeysWhenItEnds(t *testing.T) {
 	s.each(func(b *Book) {
 		b.audit.cold = make([]coldKey, 0, 100) // as after a step that has summed all cold keys
 		for more := true; more; {
-			more = b.Audit(nil)
+			more = b.Audit()
 		}
 		if room := cap(b.audit.cold); room > 0 {
 			t.Errorf("the audit has ended, and keeps room for %d cold keys", room)

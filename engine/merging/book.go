@@ -73,6 +73,7 @@ type Book struct {
 	acceptsCopy bool
 	sweeps      sweeps
 	audit       audit
+	contents    contentReader
 	counts      Counts
 }
 

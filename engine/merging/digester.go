@@ -24,7 +24,7 @@ var errBookEnded = errors.New("the shard's leader or its slots have changed: try
 
 // NewDigester needs the turn.
 func (b *Book) NewDigester(partitions PartitionSet) *Digester {
-	return &Digester{book: b, partitions: partitions, audit: audit{walk: new(dataWalk), loadsPaged: true}, met: [2]map[uint64]struct{}{{}, {}}}
+	return &Digester{book: b, partitions: partitions, audit: audit{walk: new(dataWalk)}, met: [2]map[uint64]struct{}{{}, {}}}
 }
 
 // Step needs the turn. While there is more, Read and Step have to follow.
@@ -38,12 +38,6 @@ func (d *Digester) Step() (more bool, err error) {
 	case len(a.cold) > 0:
 		a.sumCold(b, func(*partition) *runningSum { return &d.sum })
 		return d.sum.err == nil, d.sum.err
-	case len(a.paged) > 0:
-		k := b.open(a.paged[0].database, a.paged[0].key, b.partitionOf(a.paged[0].key))
-		if a.paged, err = a.paged[1:], k.load(); err == nil {
-			a.sumKey(k, &d.sum)
-		}
-		return err == nil, err
 	}
 	return a.walk.step(b, func(p *partition, database int, key []byte) {
 		if d.partitions.Has(p.number) && d.isNew(database, key) {
@@ -54,12 +48,8 @@ func (d *Digester) Step() (more bool, err error) {
 
 // Read reads values from disk for the next Step. It needs no turn.
 func (d *Digester) Read() {
-	if a, set := &d.audit, d.book.shard.Set(); len(a.cold) > 0 {
-		a.readCold(set)
-	} else if len(a.paged) > 0 {
-		var needs shard.Needs
-		needs.Add(set, a.paged[0].database, a.paged[0].key)
-		set.Lease(needs).End()
+	if len(d.audit.cold) > 0 {
+		d.audit.readCold(d.book.shard)
 	}
 }
 

@@ -164,7 +164,7 @@ func sumOfNode(d *document.Document, v packed.Value) uint64 {
 	sum := uint64(v.Kind())
 	switch {
 	case v.Kind() == packed.String:
-		return sumText(sum, len(v.Text()), v.Text())
+		return mix(mix(sum, uint64(len(v.Text()))), hashOfText(v.Text()))
 	case v.IsNumber():
 		var text [nodeBytesUsual]byte
 		return mix(sum, shard.Hash(v.AppendNumberText(text[:0])))

@@ -63,10 +63,8 @@ type key struct {
 	differing []datatype.Change // see differences
 	merger    datatype.Merger   // the key for its type
 	ran       uint64            // commands
-	// benched stands in for the data while that is on disk: see sumPreview.
-	benched  *shard.Collection
-	document openDocument
-	journal  journalMerge
+	document  openDocument
+	journal   journalMerge
 	// to is who the key is gathered for.
 	to recipient
 }
@@ -125,9 +123,6 @@ func (k *key) entry() keyspace.Entry { return k.entryWith(membersRead) }
 
 // entryWith is entry for a Portion, which is nil for all leaves.
 func (k *key) entryWith(p *shard.Portion) keyspace.Entry {
-	if k.benched != nil {
-		return k.benched.Entry()
-	}
 	return k.reader.DBAt(k.database).HeldPortion(k.name, p)
 }
 
@@ -147,9 +142,6 @@ func deadlineOf(e keyspace.Entry) int64 {
 
 // collection is what a database has under the name, nil unless that is of a type. It is valid until the next but two.
 func (k *key) collection(database int, t object.Type) *shard.Collection {
-	if k.benched != nil && database == k.database && k.benched.Type() == t {
-		return k.benched
-	}
 	db := k.reader.DBAt(database)
 	if e := db.HeldPortion(k.name, membersRead); typeOf(e) == t {
 		return db.OpenEntry(k.name, e)

@@ -490,7 +490,7 @@ func (s *site) advance(sweeps bool) {
 func (s *site) audit() {
 	s.each(func(b *Book) {
 		for range 2 {
-			for b.Audit(nil) {
+			for b.Audit() {
 			}
 		}
 	})

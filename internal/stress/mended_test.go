@@ -112,6 +112,8 @@ var mendedStories = []string{
 	"seed=754377 setup=two-sites policy=allkeys-arc limits=tenant apps=sessions,autocomplete value=100B collections=few fill=400% when=while-loading events=firewall@2:5-10,empty-volume@2:0-2,stop@2:6-11,unpeer@2:3-9",
 	// A short frame with the removals of many values that are on disk.
 	"seed=919530 setup=three-sites backend=lmdb shards=8 apps=queue value=1MiB collections=many tags=hot fill=400%",
+	// The audit read a collection of few, but long members whole.
+	"seed=915891 setup=two-sites max_memory=192MiB backend=lmdb shards=8 apps=queue value=1MiB collections=few fill=400%",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {

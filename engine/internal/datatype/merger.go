@@ -60,6 +60,11 @@ func (k *Merger) Shrink() {
 // must not read or change any key.
 func (k *Merger) Each(t *Type, visit func(name []byte, v ledger.Value)) {
 	v, _ := k.Collection(t.ID)
+	k.EachOf(t, v, visit)
+}
+
+// EachOf is Each for any value of the type. It needs the SiteKey only if the type is Positioned.
+func (k *Merger) EachOf(t *Type, v Value, visit func(name []byte, v ledger.Value)) {
 	k.visitor.member = visit
 	t.Members.Each(k, v, &k.visitor)
 	k.visitor.member = nil
