@@ -93,6 +93,9 @@ func (b *Book) Describe(database int, name []byte) []string {
 	p := b.partitions[slot.PartitionOf(name)]
 	k := b.open(database, name, p)
 	lines := []string{fmt.Sprintf("partition %d seen %v settled %v", p.number, p.seen, p.horizon.Stable)}
+	if len(p.ahead) > 0 {
+		lines = append(lines, "partition arriving in steps")
+	}
 	k.fillText()
 	lines = describe(describe(lines, "text", &k.head.Text), "deadline", &k.head.Deadline)
 	for _, d := range k.head.Clears {

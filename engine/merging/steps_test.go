@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -113,6 +114,37 @@ func TestTransactionBesideOneLargeKeyArrivesWhole(t *testing.T) {
 		w.fail("one frame has brought %s keys", two.ask("DBSIZE"))
 	}
 	w.endHot()
+}
+
+func TestPartOfATransactionShowsOnlyWhileThePartitionSaysSo(t *testing.T) {
+	eachLoad(t, 300, func(w *world, old, late *site) {
+		write, read := []string{"MSET"}, []string{"MGET"}
+		for i := range 8 {
+			write, read = append(write, "{hot}account"+strconv.Itoa(i), ""), append(read, "{hot}account"+strconv.Itoa(i))
+		}
+		isInSteps := func() bool { return strings.Contains(late.describe(hotKey(0)), "arriving in steps") }
+		parts := 0
+		for round := 0; round < 10 || isInSteps(); round++ {
+			if round < 10 {
+				for i := 2; i < len(write); i += 2 {
+					write[i] = strconv.Itoa(round)
+				}
+				old.ask(write...)
+			}
+			w.step(old, late)
+			if got := strings.Fields(strings.Trim(late.ask(read...), "[]")); len(slices.Compact(got)) > 1 {
+				if parts++; !isInSteps() {
+					w.fail("site 2 shows %s, and says: %s", late.ask(read...), late.describe(hotKey(0)))
+				}
+			}
+			if round > 500 {
+				w.fail("the steps do not end")
+			}
+		}
+		if parts == 0 {
+			w.fail("the load has not travelled in steps")
+		}
+	})
 }
 
 // What a client has seen and deleted between two steps stays deleted, also if the pass begins again.

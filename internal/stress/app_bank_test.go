@@ -19,8 +19,21 @@ func newBank(l *workload) application {
 	for number := range accounts {
 		audit = append(audit, l.key(number))
 	}
-	checkSum := func(c *connection, mayBePartial bool) error {
-		r, sum := c.do(audit...), 0
+	// A site that takes a large load shows parts of transactions, and has to say so at the same instant.
+	read := func(c *connection, mayArrive bool) (balances reply, isArriving bool) {
+		if !mayArrive {
+			return c.do(audit...), false
+		}
+		replies := c.pipeline(command{"MULTI"}, audit, command{"CRDT.DEBUG", l.key(0)}, command{"EXEC"})
+		both := replies[3].Elems
+		if err := firstError(replies); err != nil || len(both) != 2 {
+			return reply{err: err}, false
+		}
+		return reply{Value: both[0], err: both[0].Err()}, strings.Contains(both[1].String(), "arriving in steps")
+	}
+	checkSum := func(c *connection, mayArrive bool) error {
+		r, mayBePartial := read(c, mayArrive)
+		sum := 0
 		for _, balance := range r.Elems {
 			amount, _ := strconv.Atoi(balance.Text()) // a missing account has 0
 			sum += amount
