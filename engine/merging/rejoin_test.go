@@ -540,6 +540,32 @@ func TestHeldSiteThatLosesItsDataDuringALargeLoadGetsBackWhatItHasSent(t *testin
 	w.finish()
 }
 
+func TestHeldSitesThatHaveCollectedApartAgreeOnceOneIsReleased(t *testing.T) {
+	for released := range 2 {
+		w := newWorld(t, 1, 2, "{k}1", "{k}2", "{k}3", "{k}n")
+		for _, s := range w.sites {
+			s.isHeld = true
+			s.restart(0)
+		}
+		w.tells("1 SET {k}1 a; 1 SET {k}2 a; 1 SET {k}3 a; 1 INCRBY {k}n 10; settle")
+		for i, s := range w.sites {
+			s.dropped[w.sites[1-i]] = true
+			s.do("DEL", w.keys[i])
+			s.do("INCR", "{k}n")
+			w.settle(s)
+			clear(s.dropped)
+		}
+		w.exchange(w.sites...)
+		w.sites[released].isHeld = false
+		w.sites[released].restart(0)
+		w.tells("sync; {k}3 = a; {k}n = 12")
+		if got := w.end(); w.sites[0].ask("EXISTS", "{k}1", "{k}2") != "0" {
+			w.fail("the keys are %v", got)
+		}
+		w.close()
+	}
+}
+
 // Each site has settled values that the other has never seen.
 func TestSettledValuesThatTheSenderLacksStayAsTheyAre(t *testing.T) {
 	values := []string{"SET K a", "SET K b PXAT 1800000090000", "INCRBY K 7", "HSET K f a g b h c", "ZADD K 1 a 2 b", "RPUSH K a b c", "XADD K 5 f a",
