@@ -201,7 +201,12 @@ func (d DB) Discard(key []byte, t object.Type, l *object.Loose) {
 
 // Drop removes the key of a collection, which is what becomes of one that has
 // lost its last element.
-func (d DB) Drop(v *Collection) { d.Delete(v.key, v.Entry()) }
+func (d DB) Drop(v *Collection) {
+	if scribe := v.shard.ledger.scribe; scribe != nil {
+		scribe.Drains()
+	}
+	d.Delete(v.key, v.Entry())
+}
 
 // CopyTo makes newKey of database to a copy of the collection, with the given
 // deadline; it replaces what newKey was, and is not the same key.

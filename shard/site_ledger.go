@@ -38,6 +38,8 @@ type Scribe interface {
 	Before(deed Deed, database int, key []byte, hash uint64, e keyspace.Entry) object.MemberObserver
 	// Increments says that the command adds to the numbers that it changes.
 	Increments()
+	// Drains says that the next key which is removed goes with its last members.
+	Drains()
 	// Again says that the command would have added a member, if that were not there.
 	Again(database int, key, member []byte)
 	// Close writes down what it has heard, once the command is over. What it gives to Shard.Note becomes a part
@@ -153,7 +155,8 @@ func (c *Call) ExchangeRefusal(key []byte, members int) error {
 
 const errAwaitsCopy resp.Error = "LOADING the site awaits its first copy of the data, and cannot tell yet whether the key exists"
 
-// AbsenceRefusal returns the reply to a client that writes on the condition that a key or member is absent, nil if the site can tell.
+// AbsenceRefusal returns the reply to a client that writes on the condition that a key or member is absent, or that
+// makes a whole value of its absence. It is nil if the site can tell.
 // Such a write would otherwise replace the value at all sites.
 func (c *Call) AbsenceRefusal(key []byte) error {
 	if scribe := c.ScribeOf(key); scribe != nil && c.IsRefusable() && scribe.AwaitsCopy(key) {

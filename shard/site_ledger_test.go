@@ -16,6 +16,7 @@ func (partialScribe) Before(Deed, int, []byte, uint64, keyspace.Entry) object.Me
 	return nil
 }
 func (partialScribe) Increments()                 {}
+func (partialScribe) Drains()                     {}
 func (partialScribe) Again(int, []byte, []byte)   {}
 func (partialScribe) IsArriving(int, []byte) bool { return false }
 func (partialScribe) AwaitsCopy([]byte) bool      { return false }

@@ -154,6 +154,10 @@ func (k *key) merge(in *keyMessage, x meeting) (changed bool) {
 		k.repeatStreamsRemoval()
 	}
 	is := k.decide(&text, was, complete || wiped)
+	if deadline != 0 && is == was && was > object.String && k.headLoaded && !wiped && k.isEmptiedOnlyThere(was, &x) {
+		k.head.Deadline.Set(ledger.Write{Dot: k.ownDot(nil), Deadline: deadline})
+		text.touched = true
+	}
 	if k.headLoaded && !k.head.Deadline.IsZero() || x.whole && x.piece.hasHead() {
 		deadline = ledger.Longest(k.head.Deadline.Writes).Deadline
 	}
@@ -242,8 +246,10 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 		return false
 	}
 	unseen, isUnseen := k.unseenDeadline(x)
-	conflicts := k.counts.Conflicts // which the text has too
-	k.join(nil, mine, theirs, ledger.Longest, x)
+	conflicts, isAnew := k.counts.Conflicts, k.lacksTombstoneOfDeadline(in, x) // the text has the conflicts too
+	if k.join(nil, mine, theirs, ledger.Longest, x); isAnew {
+		mine.Writes = append(mine.Writes, ledger.Write{Dot: k.ownDot(nil), State: ledger.Gone})
+	}
 	if k.counts.Conflicts = conflicts; isUnseen {
 		k.keepDeadline(unseen)
 	}
@@ -278,9 +284,10 @@ func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {
 	}
 	text.is, text.touched = text.was, x.whole || !in.head.Within(x.Mine)
 	if x.whole || !in.head.Text.Within(x.Mine) {
+		k.rescueBeforeAdditions(text, &h.Text, &in.head.Text, x)
 		k.join(nil, &h.Text, &in.head.Text, ruleOfStrings, x)
 		if text.is = h.Text.Show(ruleOfStrings); x.revives {
-			k.revive(text, &h.Text, in.head.Text.Show(ruleOfStrings))
+			k.revive(text, &h.Text, &in.head.Text, func(p *ledger.Place) ledger.Value { return p.Show(ruleOfStrings) }, x)
 		}
 		k.rescue(text, &h.Text, &in.head.Text, x)
 	}
@@ -322,10 +329,13 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 	if isRoot(c.name) {
 		k.joinRoot(c, theirs, x)
 	} else {
+		if kindOf(c.name).Counter {
+			k.rescueBeforeAdditions(c, &c.place, theirs, x)
+		}
 		k.join(c.name, &c.place, theirs, kindOf(c.name).Rule, x)
 	}
 	if c.is, c.touched = valueOf(c.name, &c.place), true; x.revives && !isRoot(c.name) {
-		k.revive(c, &c.place, valueOf(c.name, theirs))
+		k.revive(c, &c.place, theirs, func(p *ledger.Place) ledger.Value { return valueOf(c.name, p) }, x)
 	}
 	k.replaceByAdopted(c, x)
 	k.liftMemberDeadline(c, x)
@@ -334,7 +344,7 @@ func (k *key) mergeMember(c *change, theirs *ledger.Place, x *meeting) {
 
 // rescue writes again what another site has only removed because it did not know of a longer life, or because its clock is ahead.
 func (k *key) rescue(c *change, mine, theirs *ledger.Place, x *meeting) {
-	if (x.rescues || k.rescuesMember(mine, x) || k.isEarlyExpiry(mine, c.was.Deadline, x)) && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
+	if (x.rescues || k.rescuesMember(mine, mine, x) || k.isEarlyExpiry(mine, c.was.Deadline, x)) && c.was.Exists && !c.is.Equal(c.was) && !theirs.Adds(x.Mine) {
 		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: c.was.Bytes, Deadline: c.was.Deadline})
 		c.is = c.was
 	}

@@ -17,6 +17,7 @@ type notes struct {
 	all        []*note
 	count      int
 	increments bool
+	drains     bool
 }
 
 // A note is what the command does to one key, and the object.MemberObserver of that.
@@ -34,6 +35,8 @@ type note struct {
 	// emptied says that the key has gone with its last members, some of which had expired. They are recorded one by
 	// one, with their deadlines: see expiredUnseen.
 	emptied bool
+	// drained says that the key has gone with its last members, in whatever way.
+	drained bool
 
 	members []memberNote
 	bytes   []byte // backs them
@@ -75,6 +78,7 @@ func (b *Book) Before(deed shard.Deed, database int, key []byte, hash uint64, e 
 		n.partition = slot.PartitionOf(key)
 		b.prefetchForWrite(n.partition)
 	}
+	n.drained, b.notes.drains = b.notes.drains || deed == shard.Removes && n.deed == shard.Edits, false
 	switch {
 	case deed == shard.Removes && n.deed == shard.Edits && b.emptiedByExpiry(n, e):
 		n.deed, n.emptied = deed, true
@@ -128,6 +132,9 @@ var noGroups = map[string]groupState{}
 
 // Increments implements shard.Scribe.
 func (b *Book) Increments() { b.notes.increments = !b.merging }
+
+// Drains implements shard.Scribe.
+func (b *Book) Drains() { b.notes.drains = !b.merging }
 
 // Again implements shard.Scribe.
 func (b *Book) Again(database int, key, member []byte) {

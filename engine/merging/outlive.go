@@ -54,10 +54,21 @@ func (k *key) outlivesCollected(in *keyMessage, x *meeting) bool {
 }
 
 // hasCollectedOutlived reports whether this site has removed a key that the sender keeps for its longer life, and has no tombstone left.
+// The key may have a next life here.
 func (k *key) hasCollectedOutlived(in *keyMessage, x *meeting) bool {
 	h := k.loadHead()
-	return !x.healing && len(h.Clears)+len(h.Deadline.Writes) == 0 && isCollected(&h.Text) && !k.shallowEntry().Exists() &&
-		k.outlivesRemoval(&in.head.Deadline, x.Mine) && (x.isApart || in.showsAny(x.Mine))
+	switch {
+	case x.healing || !k.outlivesRemoval(&in.head.Deadline, x.Mine):
+		return false
+	case k.shallowEntry().Exists():
+		return x.isApart && !hasTombstone(h) && !h.Deadline.ShowsAny(x.Theirs) && !k.showsAny(x.Theirs)
+	}
+	return len(h.Clears)+len(h.Deadline.Writes) == 0 && isCollected(&h.Text) && (x.isApart || in.showsAny(x.Mine))
+}
+
+// showsAny reports whether the key has a text or a member that a site may have seen. Settled values have no notes.
+func (k *key) showsAny(seen ledger.Vector) bool {
+	return len(k.partition.horizon.Settled) > 0 || k.loadHead().Text.ShowsAny(seen) || k.hasPlace(func(p *ledger.Place) bool { return p.ShowsAny(seen) })
 }
 
 // showsAny reports whether the message has a text or a member that a site has seen.
@@ -78,11 +89,11 @@ func (k *key) outliveMember(mine, theirs *ledger.Place, x *meeting) *meeting {
 	case !x.isBehind && !x.isApart:
 	case x.isApart && theirs.IsZero() && k.isRetimedUnseen(mine, x.Theirs):
 		return nil
-	case isCollected(theirs) && k.mayHaveExpired(mine, ledger.Retimed, x):
+	case len(theirs.Writes) == 0 && k.mayHaveExpired(mine, ledger.Retimed, x):
 		rescuing := *x
 		rescuing.rescues = true
 		return &rescuing
-	case x.isApart && isCollected(mine) && k.isRetimedUnseen(theirs, x.Mine):
+	case x.isApart && len(mine.Writes) == 0 && k.isRetimedUnseen(theirs, x.Mine):
 		anew := *x
 		anew.Mine, anew.revives = nil, true
 		return &anew
@@ -90,10 +101,16 @@ func (k *key) outliveMember(mine, theirs *ledger.Place, x *meeting) *meeting {
 	return x
 }
 
-// revive gives a joined counter the value that the sender shows.
-func (k *key) revive(c *change, mine *ledger.Place, theirs ledger.Value) {
-	if len(mine.Runs) > 0 && theirs.Exists && !c.is.Equal(theirs) {
-		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: theirs.Bytes, Deadline: theirs.Deadline})
-		c.is = theirs
+// revive gives a joined counter the value that the sender shows, and what its next life here has added. A value that was set here stays.
+func (k *key) revive(c *change, mine, theirs *ledger.Place, show func(*ledger.Place) ledger.Value, x *meeting) {
+	if len(mine.Runs) == 0 || slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool { return w.State == ledger.Holds && !x.Theirs.Has(w.Dot) }) {
+		return
+	}
+	if c.was.Exists {
+		theirs = mine.ClearedAs(theirs)
+	}
+	if v := show(theirs); v.Exists && !c.is.Equal(v) {
+		mine.Set(ledger.Write{Dot: k.ownDot(c.name), Value: v.Bytes, Deadline: v.Deadline})
+		c.is = v
 	}
 }

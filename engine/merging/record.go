@@ -14,7 +14,7 @@ import (
 
 // Close implements shard.Scribe.
 func (b *Book) Close() {
-	if b.notes.increments = false; b.notes.count == 0 {
+	if b.notes.increments, b.notes.drains = false, false; b.notes.count == 0 {
 		return
 	}
 	b.followPolicy()
@@ -107,12 +107,15 @@ func (k *key) recordDeadline(n *note, e keyspace.Entry) {
 	case w.Deadline != 0 || n.deed > shard.Overwrites && n.deed != shard.Removes:
 		return
 	case n.deed == shard.Replaces && !n.counts && typeOf(e) == object.String && !hyperloglog.IsSketch(e.Bytes()): // as SET does
-	case n.deadline != 0 || (n.was == object.None || !e.Exists()) && ledger.Longest(k.loadHead().Deadline.Writes).Exists:
-		w.State = ledger.Gone
+	case n.deadline != 0, (n.was == object.None || !e.Exists()) && ledger.Longest(k.loadHead().Deadline.Writes).Exists,
+		!addsToValue(n, e) && ledger.Any(k.loadHead().Deadline.Writes, ledger.Expired):
+		if w.State = ledger.Gone; n.emptied {
+			w.Deadline = k.engine.NowMillis() // which makes it an expiry: see staledeadline.go
+		}
 	default:
 		return
 	}
-	k.loadHead().Deadline.Set(w)
+	k.setDeadline(n, e, w)
 }
 
 // set replaces what a place has that is as it was stored.

@@ -151,7 +151,9 @@ func trimHead(h *ledger.Head, isAway func(site uint8) bool) (trimmed bool) {
 		h.Deadline.Reset()
 		return true
 	}
-	return trimmed
+	had := len(h.Deadline.Writes)
+	h.Deadline.Writes = slices.DeleteFunc(h.Deadline.Writes, func(w ledger.Write) bool { return w.State == ledger.Expired })
+	return trimmed || len(h.Deadline.Writes) < had
 }
 
 // trim stores what is left of a stable member, or of the head if there is no name.

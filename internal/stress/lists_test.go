@@ -71,6 +71,7 @@ var lists = []*list{
 		{name: "carts", traits: "hash paged", start: newCarts},
 		{name: "counters", traits: "string", start: newCounters, weight: 0.5},
 		{name: "bank", traits: "string", start: newBank, weight: 0.5},
+		{name: "leases", traits: "hash", start: newLeases, needs: "sites"},
 		{name: "chat", start: newChat, weight: 0.3},
 		{name: "articles", traits: "hash indexed", start: newArticles, weight: 2, favours: "100% restart"},
 		{name: "embeddings", traits: "hash indexed", start: newEmbeddings},

@@ -114,6 +114,8 @@ var mendedStories = []string{
 	"seed=919530 setup=three-sites backend=lmdb shards=8 apps=queue value=1MiB collections=many tags=hot fill=400%",
 	// The audit read a collection of few, but long members whole.
 	"seed=915891 setup=two-sites max_memory=192MiB backend=lmdb shards=8 apps=queue value=1MiB collections=few fill=400%",
+	// A site that had expired a key by an outdated deadline, and then wrote to it, removed its content at the others.
+	"seed=1 setup=two-sites apps=leases,sessions fill=40% events=cut@1:2-9",
 }
 
 func TestMendedStoriesCanBeRead(t *testing.T) {

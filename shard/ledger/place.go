@@ -382,6 +382,26 @@ func (p *Place) ShowsAny(v Vector) bool {
 		slices.ContainsFunc(p.Runs, func(r Run) bool { return r.counts() && v.Has(r.Last) })
 }
 
+// ClearedAs returns a copy of the place whose runs are cleared only as far as another place has them cleared.
+func (p *Place) ClearedAs(theirs *Place) *Place {
+	as := &Place{Writes: p.Writes, Runs: slices.Clone(p.Runs)}
+	for _, other := range theirs.Runs {
+		if r := as.run(other.First); r != nil {
+			r.Cleared, r.Gone = other.Cleared, other.Gone
+		}
+	}
+	return as
+}
+
+// LosesTo reports whether a Join with the place of a site that has seen a vector takes a value or an addition from this one.
+func (p *Place) LosesTo(theirs *Place, seen Vector) bool {
+	return slices.ContainsFunc(p.Writes, func(w Write) bool { return w.State <= Shown && seen.Has(w.Dot) && theirs.write(w.Dot) == nil }) ||
+		slices.ContainsFunc(p.Runs, func(r Run) bool {
+			other := theirs.run(r.First)
+			return r.counts() && (other == nil && seen.Has(r.Last) || other != nil && other.Cleared.Number() > r.Cleared.Number())
+		})
+}
+
 func (p *Place) write(d Dot) *Write {
 	for i := range p.Writes {
 		if p.Writes[i].Dot == d {
