@@ -114,6 +114,14 @@ func (d DB) Exists(key []byte) bool { return d.Look(key).Exists() }
 // String is Lookup for a key that must hold a string if it is there.
 func (d DB) String(key []byte) (keyspace.Entry, error) { return typed(d.Lookup(key), object.String) }
 
+// StringForEdit is StringForWrite for a command that changes a part of the string. Sites exchange all of it: see Call.AbsenceRefusal.
+func (c *Call) StringForEdit(key []byte) (keyspace.Entry, error) {
+	if err := c.AbsenceRefusal(key); err != nil {
+		return keyspace.Entry{}, err
+	}
+	return c.DB.StringForWrite(key)
+}
+
 // StringForWrite is LookupWrite for a key that must hold a string if it is there.
 func (d DB) StringForWrite(key []byte) (keyspace.Entry, error) {
 	return typed(d.LookupWrite(key), object.String)

@@ -209,7 +209,6 @@ func (d *Desk) publish(b *merging.Book, peers []merging.Peer, configured []int) 
 	defer d.mu.Unlock()
 	d.status = b.Status()
 	d.countLedger(d.status.UnsettledBytes)
-	d.site.peers.isCache.Store(b.IsCache())
 	d.reviewStage(configured)
 	for _, p := range peers {
 		d.peer(p.Site).unconfirmed = b.Unconfirmed(p.Site)

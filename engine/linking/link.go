@@ -86,6 +86,8 @@ func errBelowFloor(level int) error {
 	return fmt.Errorf("it has feature level %d, and %w, or release the hold on its level", level, topology.ErrBelowFloor)
 }
 
+var errOutdated = errors.New("it was started on keys that may be outdated, and sends nothing: see its server log")
+
 var errOtherLevel = errors.New("its feature level has changed")
 
 func (l *link) hearBeat(beat []byte) error {
@@ -338,6 +340,9 @@ func (s *Site) serve(conn *sitelink.Conn) {
 	addresses, reach, err := s.peers.reach(conn.Site)
 	if err == nil && level < topology.LevelFloor {
 		err = errBelowFloor(level)
+	}
+	if err == nil && s.outdated.Load() != nil { // a new site cannot tell, and would pass the keys on
+		err = errOutdated
 	}
 	if err != nil {
 		_, _ = conn.Send(append(none[:], err.Error()...))

@@ -17,17 +17,18 @@ import (
 	"hyperkv/internal/accounts"
 	"hyperkv/internal/config"
 	"hyperkv/internal/topology"
+	"hyperkv/shard"
 )
 
 // peers are the other sites. Safe for concurrent use.
 type peers struct {
 	site   int
 	params *config.Params
+	shards *shard.Set
 	log    *slog.Logger
 
 	// ledgerBytes is about how much memory the collection of tombstones would free.
 	ledgerBytes atomic.Int64
-	isCache     atomic.Bool
 
 	mu      sync.Mutex // guards what follows, and the same in each peer
 	setting string     // site_peers, as all has it
@@ -51,7 +52,7 @@ type peer struct {
 	// relayed is when another site has last said that it hears it.
 	relayed    time.Time
 	leftBehind bool
-	// crowdedOut is the value of alive when the peer was last left behind to make room in a cache.
+	// crowdedOut is the value of alive when the peer was last left behind to make room.
 	crowdedOut time.Time
 	identity   identity
 	// trouble is why it is not connected. troubleStands is until when only the same cause, or a link, replaces that.
@@ -229,7 +230,7 @@ func (ps *peers) counts(site int) bool {
 }
 
 // current are the sites that count. Silent ones are left behind only by the greater part of all, or by the half
-// with the lowest number: the smaller part keeps its notes, and so loses nothing when it comes back.
+// with the lowest number: the smaller part keeps its notes, which make its return exact, for as long as it has room for them.
 func (ps *peers) current() (all []merging.Peer) {
 	patience := ps.params.Duration("peer_max_lag")
 	defer ps.lock()()
@@ -245,10 +246,10 @@ func (ps *peers) current() (all []merging.Peer) {
 		}
 	}
 	decides := 2*heard > len(all)+1 || 2*heard == len(all)+1 && lowest
-	crowded := ps.crowded(heard > 1)
+	crowded := ps.crowded(decides && heard > 1)
 	for i := range all {
 		p := &ps.all[all[i].Site]
-		mayLeave, overdue := decides && patience > 0 && !recent(p.alive), time.Since(p.alive) > patience
+		mayLeave, overdue := patience > 0 && !recent(p.alive), decides && time.Since(p.alive) > patience
 		if mayLeave && crowded {
 			p.crowdedOut = p.alive
 		}
@@ -270,16 +271,22 @@ func (ps *peers) current() (all []merging.Peer) {
 	return all
 }
 
-// crowded reports whether a cache has so much CRDT metadata that it stops waiting for silent sites. While some peer is
-// heard, every key is sent and leaves a tombstone, so the metadata grows without bound. Otherwise it stops growing by
-// itself, and leaving a site behind is the last resort, as for very small values.
-func (ps *peers) crowded(someHeard bool) bool {
-	share := accounts.CacheMetadata.Of(ps.params.Int("maxmemory"))
-	if someHeard {
+// crowded reports whether a site has so much CRDT metadata that it stops waiting for silent sites. The greater part of all does so first.
+// A site that cannot evict or demote must not wait until the metadata has taken the room that its keys have left.
+func (ps *peers) crowded(isGreaterPart bool) bool {
+	limit := ps.params.Int("maxmemory")
+	share := accounts.CacheMetadata.Of(limit)
+	if isGreaterPart {
 		share /= 2
 	}
-	return share > 0 && ps.isCache.Load() && ps.ledgerBytes.Load() > share
+	if !ps.shards.Evicts() {
+		share = min(share, max(limit-ps.shards.Used(), share/crowdedPartsMax))
+	}
+	return share > 0 && ps.ledgerBytes.Load() > share
 }
+
+// crowdedPartsMax keeps a site that its keys fill from leaving a peer behind for a few tombstones.
+const crowdedPartsMax = 32
 
 // tell notes why a link has ended or was not made, or, with nil, that one was. What is new of it is logged.
 //

@@ -75,6 +75,7 @@ func Open(e *engine.Engine, o Options) (*Site, error) {
 	s := &Site{engine: e, log: e.Log, isNode: o.ClusterID != nil}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.peers.begin(id, p, e.Log)
+	s.peers.shards = e.Shards
 	s.transfers.begin(e)
 	s.links = sitelink.Options{Site: id, Password: cmp.Or(p.String("site_password"), e.Config().AuthPassword)}
 	if o.Level == nil {

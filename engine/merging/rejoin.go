@@ -98,14 +98,14 @@ func (k *key) replaceByAdopted(c *change, x *meeting) {
 }
 
 // ErrOutdatedConversion is why a link sends nothing.
-var ErrOutdatedConversion = errors.New("it has earlier writes of this site_id, so the keys that this server had when it became a site may be outdated, " +
+var ErrOutdatedConversion = errors.New("it has known this site_id before, so the keys that this server had when it became a site may be outdated, " +
 	"as after the restore of a backup from before its conversion: start with an empty data_dir, or set site_accept_copy")
 
-// isOutdatedConversion reports whether a peer lacks the keys of this server's conversion, and has changes of this site from before that.
+// isOutdatedConversion reports whether a peer lacks the keys of this server's conversion, and has other changes of this site.
 func (b *Book) isOutdatedConversion(p *partition, theirs ledger.Vector) bool {
 	for _, adopted := range p.seen {
 		if adopted.Last.Writer() == ledger.WriterOf(b.site, ledger.AdoptingLife) && !theirs.Has(adopted.Last) {
-			return !b.acceptsCopy && slices.ContainsFunc(theirs, func(s ledger.Span) bool { return s.Last.Site() == b.site && s.After < adopted.After })
+			return !b.acceptsCopy && theirs.Last(b.site) > 0
 		}
 	}
 	return false

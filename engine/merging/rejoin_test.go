@@ -209,6 +209,7 @@ func TestConvertedServerAddsNothingToItsCopyOfACounter(t *testing.T) {
 	s.stop()
 	s.records = nil
 	s.start(func() { w.tells("2 SET k 100; 2 HSET {k}h f 100") })
+	s.acceptCopy()
 	w.tells("2 INCR k; k = 1001; {k}h = {f=1000}")
 	w.finish()
 }
@@ -299,14 +300,17 @@ func TestSitesStartOnEachOthersData(t *testing.T) {
 
 func TestConvertedServerKeepsElementsThatItHasNotSeen(t *testing.T) {
 	w := newWorld(t, 1, 2, "k")
-	w.tells("1 RPUSH k a b a c; settle")
+	w.tells("1 RPUSH k a b a c; settle; wait 1")
 	s := w.sites[1]
 	s.stop()
 	s.records = nil
 	s.start(func() { s.do("RPUSH", "k", "a", "b", "x") })
+	s.acceptCopy()
 	w.tells("k = [a b x a c]")
 	w.finish()
 }
+
+func (s *site) acceptCopy() { s.each(func(b *Book) { b.acceptsCopy = true }) }
 
 // Site 2 has yet to settle what site 1 has, and gives it to site 3 as ordinary changes.
 func TestRejoinThroughAPeerThatHasNotSettled(t *testing.T) {

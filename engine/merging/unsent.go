@@ -35,9 +35,6 @@ func (b *Book) followPolicy() {
 	}
 }
 
-// IsCache reports whether the site was set up to evict keys at the last Tick or write.
-func (b *Book) IsCache() bool { return b.isCache }
-
 // expose notes that other sites may learn of all that this site has written to the partition so far.
 func (p *partition) expose() { p.exposed = p.seen.Last(p.writer.Site()) }
 

@@ -83,7 +83,7 @@ var (
 	AcceptedIndexes = share(Indexes, 2, 0, 0, never, "as a part of a tenant's quota: how far the index of accepted documents may exceed that")
 
 	MetadataRoom   = share(Metadata, 2, 0, 0, never, "usage up to which a tenant's metadata may exceed its quota")
-	CacheMetadata  = share(Metadata, 2, 0, 0, never, "metadata at which a cache leaves a silent site behind; half as much while another is heard, and for a full site")
+	CacheMetadata  = share(Metadata, 2, 0, 0, never, "metadata at which a silent site is left behind; half as much for a majority of several sites, and for a full site")
 	ExchangedValue = share(Metadata, 2, 0, 0, never, "metadata and buffers for exchanging all members of one filter or sketch between sites")
 	ReturningPeer  = share(Metadata, 6, 32*mib, 0, evicting, "metadata that evicts nothing after a peer's return")
 

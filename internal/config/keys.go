@@ -304,7 +304,7 @@ func ownKeys() []Key {
 		{Name: "site_accept_copy", Section: secSites, Default: "no", Immutable: true, syntax: yesNo{},
 			Meaning: "Let a server become a site although its data is a copy of a site without CRDT metadata, such as a replica's backup or a former site. Its keys then replace those of the other sites."},
 		{Name: "peer_max_lag", Section: secSites, Default: "86400", syntax: fineSeconds,
-			Meaning: "How long sites keep tombstones for an unreachable site. 0 is forever."},
+			Meaning: "How long sites keep tombstones for an unreachable site, while they have room. 0 is forever."},
 
 		{Name: "enable_tls", Section: secTLS, Default: "no", Immutable: true, syntax: yesNo{},
 			field:   func(c *Config) any { return &c.EnableTLS },

@@ -146,3 +146,26 @@ func TestBackupFromBeforeTheConversionRewindsNoOtherSite(t *testing.T) {
 	b.start("--site-accept-copy", "yes")
 	a.await(`"old"`, "GET", "price")
 }
+
+// The standby has never taken a write. A new site knows nothing of it.
+func TestStandbyThatStartsOnAnOldCopyRewindsNoOtherSite(t *testing.T) {
+	all := newSites(t, 3)
+	a, standby, added, backup := all[0], all[1], all[2], filepath.Join(t.TempDir(), "backup")
+	a.startWith([]string{"--data-dir", a.dir})
+	a.fill("price:", 100)
+	systemtest.Succeeds(t, "backup", a.dir, backup)
+	a.server.Stop()
+	withPeers := func(s *site, peers ...*site) { s.start("--site-peers", peersOf(s, peers)) }
+	withPeers(a, standby)
+	withPeers(standby, a)
+	settled(a, standby)
+	a.do("FLUSHALL")
+	standby.kill()
+	systemtest.Succeeds(t, "restore", backup, standby.dir, "--force")
+	withPeers(standby, a, added)
+	standby.await("site_accept_copy", "DEL", "none")
+	withPeers(added, standby)
+	added.await("may be outdated", "CRDT.STATUS")
+	testkit.Expect(t, a, "(integer) 0", "DBSIZE")
+	testkit.Expect(t, added, "(integer) 0", "DBSIZE")
+}

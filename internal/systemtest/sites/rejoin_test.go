@@ -92,12 +92,14 @@ func TestEmptySiteTakesNoKeyForAbsentUntilItsCopy(t *testing.T) {
 	emptied.start()
 	conditional := []string{"SET k new NX", "SET k new NX EX 100", "SET k new IFNE old", "SETNX k new", "MSETNX k new", "MSETEX 1 k new NX", "HSETNX h f new",
 		"HSETEX h FNX FIELDS 1 f new", "ZADD z NX 2 m"}
-	for _, command := range conditional {
+	emptied.do("SET other v")
+	replacing := []string{"APPEND k x", "SETRANGE k 1 x", "SETBIT k 1 1", "BITFIELD k INCRBY u8 0 1", "JSON.MERGE j $ {}", "ZADD z GT 0 m",
+		"ZADD z LT 2 m", "GEOADD z NX 1 1 m", "RENAMENX other k", "COPY other k", "RESTORE k 0 x", "MOVE other 1"}
+	for _, command := range append(replacing, conditional...) {
 		if reply := testkit.Ask(t, emptied, strings.Fields(command)...); !strings.Contains(reply, "LOADING") {
 			t.Errorf("%s: %s", command, reply)
 		}
 	}
-	emptied.do("SET other v")
 	a.do("CRDT.RESUME 2")
 	agree(all...)
 	emptied.do(conditional...)

@@ -203,7 +203,7 @@ func readFields(c *shard.Call, steps []step) error {
 // bit that changes, so that a command without effect is no change.
 func writeFields(c *shard.Call, steps []step) error {
 	key := c.Args[1]
-	e, err := c.DB.StringForWrite(key)
+	e, err := c.StringForEdit(key)
 	if err != nil {
 		return err
 	}

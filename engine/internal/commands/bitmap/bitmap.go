@@ -93,7 +93,7 @@ func setbit(c *shard.Call) error {
 	if !ok || bit&^1 != 0 {
 		return errBit
 	}
-	e, err := c.DB.StringForWrite(key)
+	e, err := c.StringForEdit(key)
 	if err != nil {
 		return err
 	}

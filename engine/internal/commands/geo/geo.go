@@ -203,6 +203,9 @@ options:
 		scores = append(scores, scoreOf(p))
 	}
 	key := c.Args[1]
+	if err := c.AbsenceRefusal(key); err != nil && nx {
+		return err
+	}
 	v, err := c.DB.OpenForWrite(key, object.ZSet)
 	if err != nil {
 		return err

@@ -13,6 +13,9 @@ func merge(r *request) error {
 	if _, _, err := r.setOptions(false); err != nil {
 		return err
 	}
+	if err := r.AbsenceRefusal(r.Key()); err != nil {
+		return err
+	}
 	exists, err := r.openForWrite(r.Key())
 	if err != nil {
 		return err

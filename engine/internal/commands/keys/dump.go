@@ -203,6 +203,9 @@ func restore(c *shard.Call) error {
 	if replaces && !options.replace {
 		return resp.ErrBusyKey
 	}
+	if err := c.AbsenceRefusal(key); err != nil && !options.replace {
+		return err
+	}
 	deadline, ok := resp.ParseInt(ttl)
 	switch {
 	case !ok:

@@ -180,6 +180,9 @@ func renameTo(c *shard.Call, replace bool) (renamed bool, err error) {
 	if bytes.Equal(key, newKey) {
 		return false, nil
 	}
+	if err := c.AbsenceRefusal(newKey); err != nil && !replace {
+		return false, err
+	}
 	if !replace && c.DB.Shallow().LookupWrite(newKey).Exists() {
 		return false, nil
 	}
@@ -238,6 +241,9 @@ func copyKey(c *shard.Call) error {
 		return c.Reply.Int(0)
 	}
 	was, replaces := typeIfExists(to.Shallow().LookupWrite(destination))
+	if err := c.AbsenceRefusal(destination); err != nil && !replace {
+		return err
+	}
 	if replaces && !replace {
 		return c.Reply.Int(0)
 	}
@@ -269,6 +275,9 @@ func move(c *shard.Call) error {
 	to := c.DBAt(number)
 	if !c.DB.LookupWrite(key).Exists() || to.Shallow().LookupWrite(key).Exists() {
 		return c.Reply.Int(0)
+	}
+	if err := c.AbsenceRefusal(key); err != nil {
+		return err
 	}
 	if err := relocate(c, c.DB, key, to, key); err != nil {
 		return err

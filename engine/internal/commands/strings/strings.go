@@ -392,7 +392,7 @@ func setPairs(c *shard.Call, pairs [][]byte, at int64) {
 // APPEND key value
 func appendTo(c *shard.Call) error {
 	key, value := c.Args[1], c.Args[2]
-	e, err := c.DB.StringForWrite(key)
+	e, err := c.StringForEdit(key)
 	if err != nil {
 		return err
 	}
@@ -473,7 +473,7 @@ func setrange(c *shard.Call) error {
 	if offset < 0 {
 		return resp.ErrOffset
 	}
-	e, err := c.DB.StringForWrite(key)
+	e, err := c.StringForEdit(key)
 	if err != nil {
 		return err
 	}

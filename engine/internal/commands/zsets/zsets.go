@@ -179,7 +179,7 @@ func zincrby(c *shard.Call) error {
 }
 
 func (a *addition) run(c *shard.Call, p *shard.Portion) error {
-	if a.nx {
+	if a.nx || a.gt || a.lt {
 		if err := c.AbsenceRefusal(c.Key()); err != nil {
 			return err
 		}
