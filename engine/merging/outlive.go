@@ -40,6 +40,11 @@ func (k *key) isRetimedUnseen(p *ledger.Place, seen ledger.Vector) bool {
 	return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return k.isLongerLife(w, ledger.Retimed, seen) })
 }
 
+// replacesDeadline reports whether a place has such a write for a value that had a deadline before, which a SET is not.
+func (k *key) replacesDeadline(p *ledger.Place, state ledger.State, seen ledger.Vector) bool {
+	return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return k.isLongerLife(w, state, seen) && w.Superseded() != 0 })
+}
+
 // mayHaveExpired reports whether the sender may have collected an expiry that a write of this site's place undoes.
 func (k *key) mayHaveExpired(mine *ledger.Place, state ledger.State, x *meeting) bool {
 	return x.isBehind && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
@@ -61,7 +66,7 @@ func (k *key) hasCollectedOutlived(in *keyMessage, x *meeting) bool {
 	case x.healing || !k.outlivesRemoval(&in.head.Deadline, x.Mine):
 		return false
 	case k.shallowEntry().Exists():
-		return x.isApart && !hasTombstone(h) && !h.Deadline.ShowsAny(x.Theirs) && !k.showsAny(x.Theirs)
+		return x.isApart && k.replacesDeadline(&in.head.Deadline, ledger.Holds, x.Mine) && !hasTombstone(h) && !h.Deadline.ShowsAny(x.Theirs) && !k.showsAny(x.Theirs)
 	}
 	return len(h.Clears)+len(h.Deadline.Writes) == 0 && isCollected(&h.Text) && (x.isApart || in.showsAny(x.Mine))
 }
@@ -93,7 +98,7 @@ func (k *key) outliveMember(mine, theirs *ledger.Place, x *meeting) *meeting {
 		rescuing := *x
 		rescuing.rescues = true
 		return &rescuing
-	case x.isApart && len(mine.Writes) == 0 && k.isRetimedUnseen(theirs, x.Mine):
+	case x.isApart && len(mine.Writes) == 0 && k.isRetimedUnseen(theirs, x.Mine) && (!mine.Counts() || k.replacesDeadline(theirs, ledger.Retimed, x.Mine)):
 		anew := *x
 		anew.Mine, anew.revives = nil, true
 		return &anew
