@@ -70,6 +70,7 @@ func (d *Desk) beginStages(configured []int) {
 // reviewStage needs the turn and mu.
 func (d *Desk) reviewStage(configured []int) {
 	defer func() { d.book.ExpectCopy(d.unready != nil) }()
+	d.book.ExpectReports(slices.DeleteFunc(slices.Clone(configured), func(site int) bool { return d.peer(site).contact == unreachable }))
 	if d.unready = nil; d.stage == established {
 		return
 	}

@@ -69,12 +69,13 @@ type Book struct {
 	copied    [math.MaxUint8 + 1]*PartitionSet // by site: see noteCopy
 	// expectsCopy is that of ExpectCopy.
 	expectsCopy bool
-	// acceptsCopy is site_accept_copy.
-	acceptsCopy bool
-	sweeps      sweeps
-	audit       audit
-	contents    contentReader
-	counts      Counts
+	// expected are those of ExpectReports, and isOutdated says that a peer has found the adopted keys so.
+	expected   []int
+	isOutdated bool
+	sweeps     sweeps
+	audit      audit
+	contents   contentReader
+	counts     Counts
 }
 
 // Counts are what has happened since a Book was opened.
@@ -122,7 +123,6 @@ func (b *Book) trimScratch() {
 func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	b := &Book{engine: e, shard: s, log: o.Log, site: uint8(o.Site), token: o.Random, client: shard.Client{Primary: true, Exact: true, NoTouch: true}}
 	b.backlogBytes, b.lagsMillis = int(e.Params.Int("site_backlog")), map[uint8]int64{}
-	b.acceptsCopy = e.Params.Bool("site_accept_copy")
 	b.renewScratch()
 	var fresh PartitionSet
 	for number := range slot.Partitions {
@@ -151,6 +151,9 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	}
 	for _, p := range b.mine {
 		p.begin(ledger.WriterOf(b.site, uint8(1+o.Random%(ledger.AdoptingLife-1))), e.NowMillis())
+		if _, isAdopted := b.adoptionIn(p); isAdopted {
+			p.isAccepted = e.Params.Bool("site_accept_copy")
+		}
 		b.store(p)
 	}
 	s.Publish()

@@ -139,19 +139,20 @@ func endsAfter(w ledger.Write, millis int64) bool { return w.Deadline == 0 || w.
 // rescuesMember reports whether theirs brings an expiry that did not know of a longer life in mine, for which this site answers.
 func (k *key) rescuesMember(mine, theirs *ledger.Place, x *meeting) bool {
 	return slices.ContainsFunc(theirs.Writes, func(expiry ledger.Write) bool {
-		return isExpiry(expiry) && !x.Mine.Has(expiry.Dot) && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
-			return w.State == ledger.Retimed && k.answersFor(w, expiry) && endsAfter(w, k.runner.Clock)
-		})
+		longer, isMarked := expiry.OutlivedBy()
+		return isExpiry(expiry) && !x.Mine.Has(expiry.Dot) && (isMarked && k.answersFor(longer, expiry.Dot) || slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
+			return w.State == ledger.Retimed && k.answersFor(w.Dot, expiry.Dot) && endsAfter(w, k.runner.Clock)
+		}))
 	})
 }
 
 // answersFor reports whether this site is to rescue a longer life from an expiry. That falls to the site which has given the life,
 // unless the expiry is that site's own, and later: then it had lost the write.
-func (k *key) answersFor(longer, expiry ledger.Write) bool {
-	if longer.Dot.Site() == expiry.Dot.Site() {
-		return expiry.Dot.Later(longer.Dot)
+func (k *key) answersFor(longer, expiry ledger.Dot) bool {
+	if longer.Site() == expiry.Site() {
+		return expiry.Later(longer)
 	}
-	return longer.Dot.Site() == k.site
+	return longer.Site() == k.site
 }
 
 // A firstMeeting tells which writes meet the writes of a deadline for the first time in this merge. Dates alone would

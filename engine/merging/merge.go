@@ -211,6 +211,7 @@ func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, 
 		x.giveStandIn(mine, theirs)
 	}
 	k.noteRescue(mine, theirs, x)
+	k.yieldAdopted(member, mine, theirs, x)
 	theirs.Settle(k.partition.horizon.Settled, rule)
 	switch {
 	case !x.whole:
@@ -235,6 +236,9 @@ func (k *key) join(member []byte, mine, theirs *ledger.Place, rule ledger.Rule, 
 	if mine.Join(theirs, m); len(mine.Writes) > max(before, 1) {
 		k.counts.Conflicts++
 	}
+	if len(mine.Writes) > 1 {
+		k.markOutlived(mine, x)
+	}
 }
 
 // mergeDeadline says whether this site is to rescue the key.
@@ -253,11 +257,15 @@ func (k *key) mergeDeadline(in *keyMessage, x *meeting) (rescues bool) {
 	if k.counts.Conflicts = conflicts; isUnseen {
 		k.keepDeadline(unseen)
 	}
-	if at := deadlineOf(k.entry()); k.isEarlyExpiry(mine, at, x) {
+	at := deadlineOf(k.entry())
+	if k.isEarlyExpiry(mine, at, x) {
 		mine.Set(ledger.Write{Dot: k.ownDot(nil), Deadline: at})
 		return true
 	}
-	return k.rescuesKey(x)
+	if rescues = k.rescuesKey(x); rescues && at != 0 && !ledger.Any(mine.Writes, ledger.Holds) { // the next life has replaced the longer one
+		mine.Writes = append(mine.Writes, ledger.Write{Dot: k.ownDot(nil), Deadline: at})
+	}
+	return rescues
 }
 
 // rescuesKey reports whether the joined deadline has a new expiry, and a longer life for which this site answers.
@@ -269,9 +277,13 @@ func (k *key) rescuesKey(x *meeting) bool {
 			expiry = w
 		}
 	}
-	return expiry.Deadline != 0 && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool {
-		return k.answersFor(w, expiry) && outlives(w, k.runner.Clock) && !k.timesLaterLife(w.Dot, expiry.Deadline)
-	})
+	undoes := func(longer ledger.Dot) bool {
+		return k.answersFor(longer, expiry.Dot) && !k.timesLaterLife(longer, expiry.Deadline)
+	}
+	if longer, isMarked := expiry.OutlivedBy(); isMarked && undoes(longer) {
+		return true
+	}
+	return expiry.Deadline != 0 && slices.ContainsFunc(mine.Writes, func(w ledger.Write) bool { return outlives(w, k.runner.Clock) && undoes(w.Dot) })
 }
 
 func (k *key) mergeText(text *change, in *keyMessage, x *meeting) {

@@ -191,7 +191,8 @@ func (o *Outlet) Hear(frame []byte) error {
 		if r.Err() != nil {
 			*report = ledger.Report{Site: o.site}
 		}
-		if o.book.isOutdatedConversion(p, report.Seen) {
+		if o.book.isOutdatedConversion(p, report.Seen, to.floor) {
+			o.book.isOutdated = true
 			return ErrOutdatedConversion
 		}
 		if wasAway && !o.book.isAway(p, o.site) {
@@ -296,6 +297,8 @@ func (o *Outlet) Gather(dst []byte) (frame []byte, more bool) {
 // nextKind is that of the message which is due of a partition, 0 for none. A digest may follow one with keys.
 func (o *Outlet) nextKind(p *partition) byte {
 	switch to := o.peers[p.number]; {
+	case o.book.holdsAdoption(p):
+		return 0
 	case to.searched:
 		return kindWhole
 	case to.wanted:

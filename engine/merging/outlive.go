@@ -1,6 +1,7 @@
 package merging
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"hyperkv/shard/ledger"
@@ -23,6 +24,21 @@ func (k *key) superseded(p *ledger.Place, state ledger.State, deadline int64) in
 		}
 	}
 	return deadline
+}
+
+// renewal is the Value of a write that replaces the key's deadline, 0 for none, and leaves its value.
+func (k *key) renewal(deadline int64) []byte {
+	p, dst := &k.loadHead().Deadline, k.room(2*binary.MaxVarintLen64)
+	superseded := k.superseded(p, ledger.Holds, deadline)
+	if at := slices.IndexFunc(p.Writes, func(w ledger.Write) bool { return w.State == ledger.Holds && w.Deadline == deadline }); at >= 0 && superseded != 0 {
+		return ledger.AppendRenewal(dst, superseded, p.Writes[at].FirstDeadline())
+	}
+	return ledger.AppendSuperseded(dst, superseded)
+}
+
+// hasLivedSince reports whether a key with such a deadline has existed ever since a site has seen it, whatever has become of its members.
+func hasLivedSince(deadline *ledger.Place, seen ledger.Vector) bool {
+	return slices.ContainsFunc(deadline.Writes, func(w ledger.Write) bool { return w.State == ledger.Holds && seen.Has(w.FirstDeadline()) })
 }
 
 // isLongerLife reports whether a write with a state gives a life that has not ended, and that a site has not seen.
@@ -54,7 +70,7 @@ func (k *key) mayHaveExpired(mine *ledger.Place, state ledger.State, x *meeting)
 
 // outlivesCollected reports whether the key is to be rescued, though the sender has nothing of its life, and no tombstone.
 func (k *key) outlivesCollected(in *keyMessage, x *meeting) bool {
-	return x.isBehind && x.piece == piece{} && !hasTombstone(&in.head) && !in.showsAny(x.Mine) &&
+	return x.isBehind && x.piece == piece{} && !hasTombstone(&in.head) && !in.showsAny(x.Mine) && !hasLivedSince(&in.head.Deadline, x.Mine) &&
 		k.shallowEntry().Exists() && k.mayHaveExpired(&k.loadHead().Deadline, ledger.Holds, x)
 }
 
@@ -66,7 +82,7 @@ func (k *key) hasCollectedOutlived(in *keyMessage, x *meeting) bool {
 	case x.healing || !k.outlivesRemoval(&in.head.Deadline, x.Mine):
 		return false
 	case k.shallowEntry().Exists():
-		return x.isApart && k.replacesDeadline(&in.head.Deadline, ledger.Holds, x.Mine) && !hasTombstone(h) && !h.Deadline.ShowsAny(x.Theirs) && !k.showsAny(x.Theirs)
+		return x.isApart && k.replacesDeadline(&in.head.Deadline, ledger.Holds, x.Mine) && !hasTombstone(h) && !hasLivedSince(&h.Deadline, x.Theirs) && !k.showsAny(x.Theirs)
 	}
 	return len(h.Clears)+len(h.Deadline.Writes) == 0 && isCollected(&h.Text) && (x.isApart || in.showsAny(x.Mine))
 }
@@ -88,17 +104,22 @@ func hasTombstone(h *ledger.Head) bool {
 // isCollected reports whether a place has nothing but the runs that a collected removal has cleared.
 func isCollected(p *ledger.Place) bool { return len(p.Writes) == 0 && !p.Counts() }
 
+// hasOnlyRuns reports whether a member has neither a value nor a tombstone, as one that is collected and may have been counted anew.
+func hasOnlyRuns(p *ledger.Place) bool {
+	return !slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return w.State != ledger.Retimed || !p.Counts() })
+}
+
 // outliveMember applies the rules to a member before its join. It returns the meeting for that, nil if the member stays as it is.
 func (k *key) outliveMember(mine, theirs *ledger.Place, x *meeting) *meeting {
 	switch {
 	case !x.isBehind && !x.isApart:
 	case x.isApart && theirs.IsZero() && k.isRetimedUnseen(mine, x.Theirs):
 		return nil
-	case len(theirs.Writes) == 0 && k.mayHaveExpired(mine, ledger.Retimed, x):
+	case hasOnlyRuns(theirs) && k.mayHaveExpired(mine, ledger.Retimed, x):
 		rescuing := *x
 		rescuing.rescues = true
 		return &rescuing
-	case x.isApart && len(mine.Writes) == 0 && k.isRetimedUnseen(theirs, x.Mine) && (!mine.Counts() || k.replacesDeadline(theirs, ledger.Retimed, x.Mine)):
+	case x.isApart && hasOnlyRuns(mine) && k.isRetimedUnseen(theirs, x.Mine) && (!mine.Counts() || k.replacesDeadline(theirs, ledger.Retimed, x.Mine)):
 		anew := *x
 		anew.Mine, anew.revives = nil, true
 		return &anew

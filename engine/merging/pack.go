@@ -172,8 +172,9 @@ func (n *noted) isPackable() bool {
 func (b *Book) pack(p *partition, n *noted) bool {
 	if n.member == nil {
 		for i := range n.head.Deadline.Writes {
-			w := &n.head.Deadline.Writes[i]
-			w.Value = ledger.AppendSuperseded(nil, min(w.Superseded(), 1)) // by now it only matters that there was one
+			if w := &n.head.Deadline.Writes[i]; w.Superseded() > 1 { // by now it only matters that there was one
+				w.Value = ledger.AppendRenewal(nil, 1, w.FirstDeadline())
+			}
 		}
 		b.packing.stored = n.head.Store(b.packing.stored[:0])
 	} else {

@@ -30,6 +30,8 @@ type partition struct {
 
 	// isNew says that its shard began without data, and has yet to get its first copy.
 	isNew bool
+	// isAccepted says that its adopted keys count as new writes: see conversion.go.
+	isAccepted bool
 	// writer gives out numbers above begun, in a span that begins after spanAfter.
 	writer           ledger.Writer
 	begun, spanAfter uint64
@@ -120,7 +122,7 @@ var partitionKeys = sync.OnceValue(func() (keys *[slot.Partitions][]byte) {
 const (
 	storedVersion, storedAheadVersion = 1, 2
 
-	storedNew, storedSpans, storedStart, storedAhead = 1, 2, 4, 8
+	storedNew, storedSpans, storedStart, storedAhead, storedAccepted = 1, 2, 4, 8, 16
 )
 
 // load reads a partition. Its writer is then the one that had yet to give out a dot, if there was one.
@@ -138,6 +140,7 @@ func (b *Book) load(p *partition) (found bool, err error) {
 		return true, r.Err()
 	}
 	flags := r.Byte()
+	p.isAccepted = flags&storedAccepted != 0
 	if p.isNew = flags&storedNew != 0; flags&storedSpans != 0 {
 		p.seen = r.Vector(p.seen)
 		h.Settled, h.Floor = h.Settled.Intersection(p.seen), append(h.Floor[:0], h.Floor.Intersection(p.seen)...)
@@ -159,6 +162,9 @@ func (b *Book) store(p *partition) {
 	flagsAt := len(stored)
 	if stored = append(stored, 0); p.isNew {
 		stored[flagsAt] |= storedNew
+	}
+	if p.isAccepted {
+		stored[flagsAt] |= storedAccepted
 	}
 	if !p.seen.IsWide() {
 		stored = p.seen.Append(stored)

@@ -1,7 +1,6 @@
 package merging
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"hyperkv/engine/internal/commands/hyperloglog"
@@ -102,7 +101,7 @@ func (k *key) recordDeadline(n *note, e keyspace.Entry) {
 		w.State, w.Deadline = ledger.Expired, n.deadline
 	case e.Exists() && (n.timed || w.Deadline != 0 && w.Deadline != n.deadline):
 		if n.deed == shard.Times || n.deed == shard.Edits || n.counts { // the value stays
-			w.Value = ledger.AppendSuperseded(k.room(binary.MaxVarintLen64), k.superseded(&k.loadHead().Deadline, ledger.Holds, n.deadline))
+			w.Value = k.renewal(n.deadline)
 		}
 	case w.Deadline != 0 || n.deed > shard.Overwrites && n.deed != shard.Removes:
 		return
@@ -134,7 +133,9 @@ func setStored(p *ledger.Place, w ledger.Write, settled ledger.Vector) {
 func (k *key) add(p *ledger.Place, was, is ledger.Value, rule ledger.Rule) {
 	p.Fill(was, k.partition.horizon.Settled, rule)
 	if !was.Exists && slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return w.State != ledger.Gone }) { // what a rule hides must not show now
+		expiries := slices.DeleteFunc(slices.Clone(p.Writes), func(w ledger.Write) bool { return len(w.Value) == 0 || !k.isPendingExpiry(p, w) })
 		p.Set(ledger.Write{Dot: k.dot(), State: ledger.Gone})
+		p.Writes = append(p.Writes, expiries...) // see markOutlived
 	}
 	if slices.ContainsFunc(p.Runs, func(r ledger.Run) bool { return r.Cleared == k.dot() }) {
 		k.own = ledger.Settled // or the addition would be cleared too

@@ -1,20 +1,16 @@
 package merging
 
 import (
-	"errors"
 	"slices"
 
-	"hyperkv/engine/internal/datatype"
-	"hyperkv/shard"
 	"hyperkv/shard/ledger"
-	"hyperkv/shard/object"
 )
 
 // A site that is new, has restarted empty, was restored, or was left behind or removed lacks tombstones that the others have collected.
 // It sends nothing of a partition until it has taken the partition whole. That transfer is an ordinary join, but for four things:
 //
 //   - Two sites may each have collected without the other. One takes the other's partition first (Inlet.takesFirst).
-//   - The data of a converted server may be a copy of what the others have, and must not be added to that.
+//   - The data of a converted server may be a copy of what the others have, and must not be added to that: see conversion.go.
 //   - The sender may have collected the tombstone of an expiry that a longer life undoes: see outlive.go.
 //   - Values that a release up to 0.6.0 has settled have no dots: see settled.go.
 
@@ -53,62 +49,6 @@ func (in *Inlet) takesFirst(p *partition) bool {
 		return lacksTheirs
 	}
 	return in.book.site > in.site
-}
-
-// withdrawAdoptedNumber lets a counter of the other sites replace the number that this server had before it became a site.
-func (k *key) withdrawAdoptedNumber(member []byte, mine, theirs *ledger.Place, x *meeting) {
-	isAdopted := func(w ledger.Write) bool {
-		return w.Dot.Writer() == ledger.WriterOf(k.site, ledger.AdoptingLife) && !x.Theirs.Has(w.Dot)
-	}
-	if x.isBehind && theirs.Counts() && slices.ContainsFunc(mine.Writes, isAdopted) {
-		mine.Withdraw(k.ownDot(member), isAdopted)
-	}
-}
-
-// adoptedElements returns rejoin.adopted.
-func (k *key) adoptedElements(x *meeting) (counts map[uint64]int) {
-	if !x.isBehind || typeOf(k.entry()) != object.List {
-		return nil
-	}
-	counts = map[uint64]int{}
-	var names [][]byte
-	k.eachShown(func(name []byte, _ ledger.Value) {
-		if ledger.IsAdopted(name[1:]) {
-			names = append(names, k.keep(name))
-		}
-	})
-	for _, name := range names {
-		if k.loadMember(name, &k.place); !k.place.Within(x.Theirs) && !slices.ContainsFunc(k.place.Writes, func(w ledger.Write) bool { return x.Theirs.Has(w.Dot) }) {
-			counts[shard.Hash(k.shown(name).Bytes)]++
-		}
-	}
-	return counts
-}
-
-// replaceByAdopted removes an arriving element that equals an adopted one, or a server that was no site for a while would double its lists.
-func (k *key) replaceByAdopted(c *change, x *meeting) {
-	if len(x.adopted) == 0 || c.name[0] != datatype.TagElement || !c.is.Exists {
-		return
-	}
-	if element := shard.Hash(c.is.Bytes); !c.was.Exists && x.adopted[element] > 0 {
-		x.adopted[element]--
-		c.place.Set(ledger.Write{Dot: k.ownDot(c.name), State: ledger.Gone})
-		c.is = ledger.Value{}
-	}
-}
-
-// ErrOutdatedConversion is why a link sends nothing.
-var ErrOutdatedConversion = errors.New("it has known this site_id before, so the keys that this server had when it became a site may be outdated, " +
-	"as after the restore of a backup from before its conversion: start with an empty data_dir, or set site_accept_copy")
-
-// isOutdatedConversion reports whether a peer lacks the keys of this server's conversion, and has other changes of this site.
-func (b *Book) isOutdatedConversion(p *partition, theirs ledger.Vector) bool {
-	for _, adopted := range p.seen {
-		if adopted.Last.Writer() == ledger.WriterOf(b.site, ledger.AdoptingLife) && !theirs.Has(adopted.Last) {
-			return !b.acceptsCopy && theirs.Last(b.site) > 0
-		}
-	}
-	return false
 }
 
 // keepsAny reports whether the message has a member that a site has already, and that has outlived the message's clears.

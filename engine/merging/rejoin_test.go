@@ -310,7 +310,13 @@ func TestConvertedServerKeepsElementsThatItHasNotSeen(t *testing.T) {
 	w.finish()
 }
 
-func (s *site) acceptCopy() { s.each(func(b *Book) { b.acceptsCopy = true }) }
+func (s *site) acceptCopy() {
+	s.each(func(b *Book) {
+		for _, p := range b.mine {
+			p.isAccepted = true
+		}
+	})
+}
 
 // Site 2 has yet to settle what site 1 has, and gives it to site 3 as ordinary changes.
 func TestRejoinThroughAPeerThatHasNotSettled(t *testing.T) {

@@ -97,7 +97,7 @@ func TestVectorsDoNotGrowWithStarts(t *testing.T) {
 		w.sites[0].restart(0)
 		w.tells("1 INCR k; settle; 1 INCR k")
 	}
-	if w.tells("k = 20"); len(w.sites[1].seen("k")) != len(w.sites) {
+	if w.tells("k = 20"); len(w.sites[1].seen("k")) != 1 {
 		t.Errorf("the vector is %v", w.sites[1].seen("k"))
 	}
 	w.finish()

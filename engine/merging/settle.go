@@ -41,7 +41,6 @@ func (b *Book) Advance(peers []Peer) {
 		if p.writer.Life() != 0 && b.hasAllOwnChanges(p, peers) {
 			b.beginLifeZero(p)
 		}
-		b.sign(p)
 		if b.markStalledPass(p); b.isStable(p) {
 			continue
 		}
@@ -99,7 +98,7 @@ func (b *Book) isStable(p *partition) bool {
 func (b *Book) hasAllOwnChanges(p *partition, peers []Peer) bool {
 	return len(peers) > 0 && !slices.ContainsFunc(peers, func(peer Peer) bool {
 		known := p.report(uint8(peer.Site))
-		return known == nil || !p.seen.Covers(known.Seen.Of(b.site)) || b.isOutdatedConversion(p, known.Seen) ||
+		return known == nil || !p.seen.Covers(known.Seen.Of(b.site)) || b.lacksAdoption(p, known.Seen) ||
 			!p.seen.Covers(known.Ahead.Of(b.site)) && !slices.Contains(p.passedBy, known.Site)
 	})
 }
@@ -111,15 +110,6 @@ func (b *Book) beginLifeZero(p *partition) {
 		p.nextDot(b.engine.NowMillis())
 	}
 	b.store(p)
-}
-
-// sign gives out a dot in a partition that only others have written. So they can tell that a site which has never taken a write has
-// existed: see isOutdatedConversion. An older site would take the dot for a claim of all that this site has ever written.
-func (b *Book) sign(p *partition) {
-	if p.writer.Life() == 0 && len(p.seen) > 0 && p.awaited == nil && p.seen.Last(b.site) == 0 && !b.levels.seemsOlder && !b.hasOlderPeer() {
-		p.nextDot(b.engine.NowMillis())
-		b.store(p)
-	}
 }
 
 // risen is called when the horizon of a partition has.

@@ -13,26 +13,37 @@ import (
 // A site that was stopped, cut off or restored expires keys by deadlines that others have replaced. That must cost the others nothing:
 //
 //  1. The expiry stays noted through the key's next life, until it is stable. So a site that has given the key a longer life rescues
-//     its content (rescuesKey), beside what the next life has added.
+//     its content (rescuesKey), beside what the next life has added. The same holds for a field.
 //  2. An expiry takes along what was added elsewhere, unless the deadline has a tombstone. A key that was made anew gets that
 //     tombstone back if it has been collected.
 //  3. A collection that loses its last member to an expiry takes its deadline along, but not where that member has stayed.
 
-// setDeadline records a write of the key's deadline, with step 1. The longer lives that this site has heard of meanwhile stay
-// too, since their sites may not have met the expiry yet.
+// isPendingExpiry reports whether a write of a place is an expiry that some site may not have met.
+func (k *key) isPendingExpiry(p *ledger.Place, w ledger.Write) bool {
+	return k.isExpiryIn(p, w) && !k.partition.horizon.Stable.Has(w.Dot)
+}
+
+// setDeadline records a write of the key's deadline, with step 1.
 func (k *key) setDeadline(n *note, e keyspace.Entry, w ledger.Write) {
 	p := &k.loadHead().Deadline
-	isPending := func(old ledger.Write) bool {
-		return old.State == ledger.Expired && old.Dot != w.Dot && !k.partition.horizon.Stable.Has(old.Dot)
-	}
-	if !slices.ContainsFunc(p.Writes, isPending) || !addsToValue(n, e) {
-		p.Set(w)
-		return
-	}
 	p.Writes = append(slices.DeleteFunc(p.Writes, func(old ledger.Write) bool {
-		isOutlived := old.State == ledger.Holds && old.Deadline != 0 && outlives(w, old.Deadline-1)
-		return !isPending(old) && (!isOutlived || old.Dot.Site() == k.site)
+		return old.State != ledger.Expired || old.Dot == w.Dot || !k.isPendingExpiry(p, old) || !addsToValue(n, e)
 	}), w)
+}
+
+// markOutlived follows the join of a deadline or a member. It lets an expiry that the sender has yet to meet name the longer life
+// which has just arrived, because the next write here is going to replace that.
+func (k *key) markOutlived(p *ledger.Place, x *meeting) {
+	state := ledger.Retimed
+	if p == &k.head.Deadline {
+		state = ledger.Holds
+	}
+	longer := slices.IndexFunc(p.Writes, func(w ledger.Write) bool { return k.isLongerLife(w, state, x.Mine) })
+	for i, w := range p.Writes {
+		if longer >= 0 && k.isExpiryIn(p, w) && len(w.Value) == 0 && !x.Theirs.Has(w.Dot) {
+			p.Writes[i].Value = ledger.AppendDot(nil, p.Writes[longer].Dot)
+		}
+	}
 }
 
 // addsToValue reports whether a command would have kept the content of a key that had not expired.

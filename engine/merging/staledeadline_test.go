@@ -55,15 +55,53 @@ func TestWriteAfterAnOutdatedDeadlineKeepsTheLongerLife(t *testing.T) {
 	eachAbsence(t, "1 PFADD k a b; 1 PEXPIRE k 1000", "1 PERSIST k", "3 PFADD k c", "sync; 1 PFCOUNT k → 3; 3 PFCOUNT k → 3")
 	eachAbsence(t, "1 BF.ADD k a; 1 PEXPIRE k 1000", "1 PERSIST k", "3 BF.ADD k b", "sync; 1 BF.MEXISTS k a b → [t t]; 3 BF.MEXISTS k a b → [t t]")
 	eachAbsence(t, "1 HINCRBY k f 100; 1 HSET k g a; 1 HPEXPIRE k 1000 FIELDS 1 f", "1 HPERSIST k FIELDS 1 f", "3 HINCRBY k f 1", "k = {f=101 g=a}")
+	eachAbsence(t, "1 HINCRBY k f 100; 1 HPEXPIRE k 1000 FIELDS 1 f", "1 HPEXPIREAT k 1800000090000 FIELDS 1 f",
+		"3 HINCRBY k f 1; 3 HPEXPIREAT k 1800000090000 FIELDS 1 f", "k = {f=101@[1800000090000]}")
+	eachAbsence(t, "1 HSET k f a; 1 PEXPIRE k 1000", "1"+extend, "3 HSET k g b; 3 PEXPIRE k 100; 3 PEXPIRE k 200", "k = {f=a g=b} until 90000")
+	eachAbsence(t, "1 HSET k f a; 1 PEXPIRE k 1000", "1"+extend, "3 HSET k g b; 3 PEXPIRE k 100; wait 200; expire 3", "k = {f=a} until 90000")
 }
 
-// The longer life reaches site 3, and is extended there, before site 1 hears of the expiry.
-func TestLongerLifeIsRescuedAfterItsOwnExtension(t *testing.T) {
-	w := newWorld(t, 1, 2, "k")
-	w.tells("1 HSET k user a; 1 PEXPIRE k 1000; settle; 1 PEXPIREAT k 1800000050000; wait 2000; 2 HSET k page b")
-	w.carry(w.sites[0], w.sites[1], allSteps)
-	w.tells("2 PEXPIREAT k 1800000090000; k = {page=b user=a} until 90000")
-	w.finish()
+// The longer life reaches site 2 before site 1 hears of the expiry, so the writes of site 2 replace it.
+func TestLongerLifeIsRescuedAfterItWasReplaced(t *testing.T) {
+	tell := func(before, own, check string) {
+		t.Run(before+"|"+own, func(t *testing.T) {
+			w := newWorld(t, 1, 2, "k")
+			w.tells(before + "; wait 2000; expire 2")
+			w.carry(w.sites[0], w.sites[1], allSteps)
+			w.tells(own + "; " + check)
+			w.finish()
+		})
+	}
+	for _, c := range livesOfEachType[:len(livesOfEachType)-1] {
+		shared := "1 " + c.first + "; 1 PEXPIRE k 1000; settle; "
+		tell(shared+"1 PERSIST k", "2 "+c.next, "k = "+c.both)
+		tell(shared+"1 PEXPIREAT k 1800000050000", "2 "+c.next, "k = "+c.both+" until 50000")
+		tell(shared+"1 PEXPIREAT k 1800000050000", "2 "+c.next+"; 2 PEXPIREAT k 1800000090000", "k = "+c.both+" until 90000")
+	}
+	const field = "1 HINCRBY k f 100; 1 HSET k g a; 1 HPEXPIRE k 1000 FIELDS 1 f; settle; 1 HPEXPIREAT k 1800000090000 FIELDS 1 f"
+	tell(field, "2 HINCRBY k f 1; 2 HPEXPIREAT k 1800000090000 FIELDS 1 f", "k = {f=101@[1800000090000] g=a}")
+}
+
+// Both sites renew the TTL, and the key never expires at either.
+func TestRenewedDeadlineBringsNoMemberBack(t *testing.T) {
+	for _, c := range [][3]string{{"RPUSH k a b", "RPUSH k c, LPOP k 2", "[c]"}, {"SADD k a b", "SADD k c, SREM k a b", "{c}"}} {
+		shared := "1 " + c[0] + "; 1 PEXPIRE k 1000"
+		for name, a := range absences {
+			if name != "left behind" && name != "apart" {
+				continue
+			}
+			for _, worker := range []string{"1", "3"} {
+				w, own := newWorld(t, 1, 3, "k"), map[string]string{"1": "PEXPIREAT k 1800000090000", "3": "PEXPIREAT k 1800000090000"}
+				own[worker] += ", " + c[1]
+				a.play(w, shared, at("1", own["1"]))
+				if w.tells(at("3", own["3"]) + "; wait 2000"); w.collectsAlone != nil {
+					w.part(2, func() {})
+				}
+				w.tells("k = " + c[2] + " until 90000")
+				w.finish()
+			}
+		}
+	}
 }
 
 func TestKeyThatWasMadeAnewOutlivesItsOldDeadline(t *testing.T) {

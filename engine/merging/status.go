@@ -119,7 +119,9 @@ func (b *Book) Describe(database int, name []byte) []string {
 func describe(lines []string, what string, p *ledger.Place) []string {
 	for _, w := range p.Writes {
 		line := what + [...]string{ledger.Holds: " written", ledger.Gone: " removed", ledger.Expired: " expired"}[w.State] + " by " + w.Dot.String()
-		if w.State == ledger.Retimed && len(w.Value) > 0 {
+		if longer, isMarked := w.OutlivedBy(); isMarked && (isExpiry(w) || what == "deadline" && w.State == ledger.Expired) {
+			line += ", outlived by " + longer.String()
+		} else if w.State == ledger.Retimed && len(w.Value) > 0 {
 			line = what + " timed by " + w.Dot.String()
 		} else if len(w.Value) > 0 && what != "deadline" {
 			line += fmt.Sprintf(" %.64q", w.Value)

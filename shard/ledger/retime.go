@@ -47,6 +47,27 @@ func (w *Write) Superseded() int64 {
 	return int64(deadline)
 }
 
+// OutlivedBy returns the dot that the Value of an expiry may have: that of a longer life which the expiry did not know of.
+func (w *Write) OutlivedBy() (longer Dot, ok bool) {
+	if len(w.Value) != dotBytes {
+		return 0, false
+	}
+	return Dot(binary.LittleEndian.Uint64(w.Value)), true
+}
+
+// AppendRenewal appends the Value of a write that gives a key another deadline. first is FirstDeadline of the write that it replaces.
+func AppendRenewal(dst []byte, superseded int64, first Dot) []byte {
+	return AppendDot(binary.AppendUvarint(dst, uint64(superseded)), first)
+}
+
+// FirstDeadline returns the dot of the first in a row of writes of a key's deadline, during which the key has lived on.
+func (w *Write) FirstDeadline() Dot {
+	if _, n := binary.Uvarint(w.Value); n > 0 && len(w.Value) == n+dotBytes {
+		return Dot(binary.LittleEndian.Uint64(w.Value[n:]))
+	}
+	return w.Dot
+}
+
 // latestValue is the index of the write with a value that wins, -1 if there is none.
 func latestValue(writes []Write) int {
 	winner := -1

@@ -147,7 +147,7 @@ func TestBackupFromBeforeTheConversionRewindsNoOtherSite(t *testing.T) {
 	a.await(`"old"`, "GET", "price")
 }
 
-// The standby has never taken a write. A new site knows nothing of it.
+// The standby has never taken a write, and a new site has no data by which to refuse the copy.
 func TestStandbyThatStartsOnAnOldCopyRewindsNoOtherSite(t *testing.T) {
 	all := newSites(t, 3)
 	a, standby, added, backup := all[0], all[1], all[2], filepath.Join(t.TempDir(), "backup")
