@@ -33,7 +33,10 @@ func (e *Engine) PrepareShutdown(o ShutdownOptions) error {
 	return nil
 }
 
-// SaveRequested reports whether PrepareShutdown was asked for a snapshot at the end, whatever the settings say.
+// SaveAtEnd asks for a snapshot once nothing changes any more, as ShutdownOptions.Save does.
+func (e *Engine) SaveAtEnd() { e.saveRequested.Store(true) }
+
+// SaveRequested reports whether the server was asked for a snapshot at the end, whatever the settings say.
 func (e *Engine) SaveRequested() bool { return e.saveRequested.Load() }
 
 // EndScripts is for a server that stops. From now on, each script that takes long is ended and rolled back, as by SCRIPT KILL.

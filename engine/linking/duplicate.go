@@ -220,7 +220,7 @@ func (d *Desk) isLinked() bool {
 // reviewDuplicate has writes refused by whyDuplicate.
 func (s *Site) reviewDuplicate() { s.engine.RefuseWritesOfSite(s.whyDuplicate()) }
 
-// refuseAsOutdated treats this server as a duplicate of its earlier self, until it starts again.
+// refuseAsOutdated treats this server as a duplicate of its earlier self.
 func (s *Site) refuseAsOutdated(why error) {
 	if s.outdated.CompareAndSwap(nil, &why) {
 		s.log.Error("this site takes no more writes", "err", why)

@@ -57,6 +57,9 @@ func (s *Site) Ready() error {
 func (d *Desk) beginStages(configured []int) {
 	d.began = time.Now()
 	s := d.site
+	if err := d.book.Outdated(); err != nil {
+		s.refuseAsOutdated(err)
+	}
 	goesOn := s.hasStarted.Load() || s.wasReady.Load()
 	if d.book.IsNew() {
 		goesOn = s.hasStarted.Load() && !d.book.HasSettled()

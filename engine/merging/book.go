@@ -151,9 +151,10 @@ func Open(e *engine.Engine, s *shard.Shard, o Options) (*Book, error) {
 	}
 	for _, p := range b.mine {
 		p.begin(ledger.WriterOf(b.site, uint8(1+o.Random%(ledger.AdoptingLife-1))), e.NowMillis())
-		if _, isAdopted := b.adoptionIn(p); isAdopted {
-			p.isAccepted = e.Params.Bool("site_accept_copy")
+		if _, isAdopted := b.adoptionIn(p); (isAdopted || p.adoption == outdated) && e.Params.Bool("site_accept_copy") {
+			p.adoption = accepted
 		}
+		b.isOutdated = b.isOutdated || p.adoption == outdated
 		b.store(p)
 	}
 	s.Publish()

@@ -1,6 +1,7 @@
 package merging
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 
@@ -16,13 +17,24 @@ import (
 //
 //  1. They are sent only once each peer that can be reached has reported, and this site has the changes of those that began before it.
 //     A peer without data would take anything, and pass it on.
-//  2. They yield to each write and removal that a peer has made without them.
+//  2. They yield to each write and removal that a peer has made without them, and to an earlier conversion.
 //  3. A peer that began before, and has collected tombstones, cannot tell what it has removed. Then they are sent to nobody. The same
-//     holds if a peer has other changes of this site_id.
+//     holds if a peer has other changes of this site_id. But the keys are no copy of a peer that has never had anything in most of
+//     their partitions, and once a peer has them, a refusal would protect nobody.
+
+// An adoption is what has become of the adopted keys of a partition. It is stored.
+type adoption uint8
+
+const (
+	undecided adoption = iota
+	delivered          // to some peer
+	outdated           // by step 3
+	accepted           // by site_accept_copy
+)
 
 // ErrOutdatedConversion is why a link sends nothing.
-var ErrOutdatedConversion = errors.New("it had data before this server became a site, so the keys that the server had by then may be an outdated copy: " +
-	"start with an empty data_dir, or set site_accept_copy")
+var ErrOutdatedConversion = errors.New("another site had data before this server became a site, so this server's keys may be an outdated copy. " +
+	"If they are to replace those of the others, start with site_accept_copy; if they can go, with an empty data_dir")
 
 func (b *Book) isAdopted(d ledger.Dot) bool {
 	return d.Writer() == ledger.WriterOf(b.site, ledger.AdoptingLife)
@@ -30,7 +42,7 @@ func (b *Book) isAdopted(d ledger.Dot) bool {
 
 // adoptionIn returns the span of a partition's adopted keys. That leaves the vector once all peers have them.
 func (b *Book) adoptionIn(p *partition) (adopted ledger.Span, ok bool) {
-	if p.writer.Life() == 0 || p.isAccepted {
+	if p.writer.Life() == 0 || p.adoption == accepted {
 		return adopted, false
 	}
 	for _, s := range p.seen {
@@ -58,21 +70,22 @@ func (b *Book) ExpectReports(sites []int) { b.expected = sites }
 func (b *Book) holdsAdoption(p *partition) bool {
 	adopted, ok := b.adoptionIn(p)
 	if !ok {
-		return false
+		return b.isOutdated
 	}
 	isAhead := func(o *Outlet) bool {
 		report, copied := p.report(o.site), b.copied[o.site]
 		return report != nil && !report.Seen.Has(adopted.Last) && beganBefore(report.Seen, adopted.After) && (copied == nil || !copied.Has(p.number))
 	}
-	return b.isOutdated || slices.ContainsFunc(b.outlets, isAhead) || slices.ContainsFunc(b.expected, func(site int) bool { return p.report(uint8(site)) == nil })
+	return b.isOutdated || slices.ContainsFunc(b.outlets, isAhead) ||
+		p.adoption == undecided && slices.ContainsFunc(b.expected, func(site int) bool { return p.report(uint8(site)) == nil })
 }
 
-// yieldAdopted is step 2, for places that are about to be joined. Of two adopted documents the earlier stays, since its site may have edited it.
+// yieldAdopted is step 2, for places that are about to be joined. The earlier site may have edited even an equal document.
 func (k *key) yieldAdopted(member []byte, mine, theirs *ledger.Place, x *meeting) {
 	at := slices.IndexFunc(mine.Writes, func(w ledger.Write) bool {
 		return k.isAdopted(w.Dot) && (!x.Theirs.Has(w.Dot) || slices.ContainsFunc(theirs.Writes, func(other ledger.Write) bool { return other.Dot == w.Dot }))
 	})
-	if at < 0 || k.partition.isAccepted || member != nil && !isRoot(member) && kindOf(member).Type().Level >= documentLevel {
+	if at < 0 || k.partition.adoption == accepted || member != nil && !isRoot(member) && kindOf(member).Type().Level >= documentLevel {
 		return
 	}
 	adopted := mine.Writes[at]
@@ -81,7 +94,9 @@ func (k *key) yieldAdopted(member []byte, mine, theirs *ledger.Place, x *meeting
 		case x.Mine.Has(w.Dot) || isExpiry(w) || w.State == ledger.Expired:
 			return false
 		case w.Dot.Writer().Life() == ledger.AdoptingLife:
-			return member != nil && isRoot(member) && adopted.Dot.Later(w.Dot)
+			if isEqual := w.Deadline == adopted.Deadline && bytes.Equal(w.Value, adopted.Value); w.Dot.Later(adopted.Dot) || isEqual && !isRoot(member) {
+				return false
+			}
 		}
 		unites := member == nil && hyperloglog.IsSketch(w.Value) || member != nil && kindOf(member).Approximate
 		return w.State == ledger.Gone || !unites
@@ -96,10 +111,44 @@ func (k *key) yieldAdopted(member []byte, mine, theirs *ledger.Place, x *meeting
 	}
 }
 
-// isOutdatedConversion is step 3, for a peer with a vector and a floor.
-func (b *Book) isOutdatedConversion(p *partition, theirs, floor ledger.Vector) bool {
-	adopted, ok := b.adoptionIn(p)
-	return ok && !theirs.Has(adopted.Last) && (theirs.Last(b.site) > 0 || len(floor) > 0 && beganBefore(theirs, adopted.Last.Number()))
+// noteDelivery follows a peer's report.
+func (b *Book) noteDelivery(p *partition, theirs ledger.Vector) {
+	if adopted, ok := b.adoptionIn(p); ok && p.adoption == undecided && theirs.Has(adopted.Last) {
+		p.adoption = delivered
+		b.store(p)
+	}
+}
+
+// judgeAdoption is step 3, after the first reports of a link.
+func (o *Outlet) judgeAdoption() error {
+	b := o.book
+	var suspects []*partition
+	all := 0
+	for number := range o.partitions.All {
+		p := b.partitions[number]
+		if adopted, ok := b.adoptionIn(p); ok {
+			theirs := p.report(o.site).Seen
+			if all++; p.adoption == undecided && (theirs.Last(b.site) > 0 || len(o.peers[number].floor) > 0 && beganBefore(theirs, adopted.Last.Number())) {
+				suspects = append(suspects, p)
+			}
+		}
+	}
+	if len(suspects) > 0 && 2*len(suspects) >= all {
+		b.isOutdated = true
+		for _, p := range suspects {
+			p.adoption = outdated
+			b.store(p)
+		}
+	}
+	return b.Outdated()
+}
+
+// Outdated returns ErrOutdatedConversion if step 3 applies, also from an earlier start or under another site_id.
+func (b *Book) Outdated() error {
+	if b.isOutdated {
+		return ErrOutdatedConversion
+	}
+	return nil
 }
 
 // withdrawAdoptedNumber lets a counter of the other sites replace the number that this server had before it became a site.

@@ -53,3 +53,12 @@ func TestAdoptedKeysWaitForThePeersThatCanBeReached(t *testing.T) {
 	w.tells("1 GET k → new; k = new")
 	w.finish()
 }
+
+func TestOfTwoConversionsTheEarlierStays(t *testing.T) {
+	w := newWorld(t, 1, 2, "k", "{k}h")
+	w.sites[1].convert("SET k 150", "HSET {k}h f new")
+	w.pass(ms)
+	w.sites[0].convert("SET k 100", "HSET {k}h f old g a")
+	w.tells("k = 150; {k}h = {f=new g=a}")
+	w.finish()
+}

@@ -116,7 +116,7 @@ func (k *key) yieldEarlierLife(x *meeting) {
 	expiry := h.Text.Writes[at].Dot
 	h.Clears = slices.DeleteFunc(h.Clears, func(d ledger.Dot) bool { return d == expiry })
 	h.Text.Withdraw(k.ownDot(nil), func(w ledger.Write) bool { return w.Dot == expiry })
-	x.Mine = nil
+	x.Mine, x.revives = nil, true
 }
 
 // timesLaterLife reports whether a site had removed or replaced the whole key, at or after a deadline, before it

@@ -98,12 +98,12 @@ func (b *Book) Before(deed shard.Deed, database int, key []byte, hash uint64, e 
 	return n
 }
 
-// emptiedByExpiry reports whether a collection has no members left, after some have expired in this command.
+// emptiedByExpiry reports whether a collection has no members left, after some have expired: in this command, or so lately that another site may rescue them.
 func (b *Book) emptiedByExpiry(n *note, e keyspace.Entry) bool {
-	if !slices.ContainsFunc(n.members, func(m memberNote) bool { return b.expiryOf(m) != 0 }) {
+	k := b.openHashed(n.database, n.key, n.hash, b.partitions[n.partition])
+	if !slices.ContainsFunc(n.members, func(m memberNote) bool { return b.expiryOf(m) != 0 }) && (n.was != object.Hash || !k.hasPendingExpiry()) {
 		return false
 	}
-	b.openHashed(n.database, n.key, n.hash, nil)
 	return n.was.Layout().Len(b.reader.DBAt(n.database).OpenEntry(n.key, e), b.reader.Limits(), b.reader.Now) == 0
 }
 

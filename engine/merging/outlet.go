@@ -191,10 +191,6 @@ func (o *Outlet) Hear(frame []byte) error {
 		if r.Err() != nil {
 			*report = ledger.Report{Site: o.site}
 		}
-		if o.book.isOutdatedConversion(p, report.Seen, to.floor) {
-			o.book.isOutdated = true
-			return ErrOutdatedConversion
-		}
 		if wasAway && !o.book.isAway(p, o.site) {
 			o.book.sweeps.wanted = true
 		}
@@ -204,11 +200,15 @@ func (o *Outlet) Hear(frame []byte) error {
 		}
 		if r.Err() == nil {
 			o.book.reviewCopy(o.site, p)
+			o.book.noteDelivery(p, report.Seen)
 		}
 	}
 	r.Require(o.heard || len(o.due) == o.partitions.Len())
-	o.heard = o.heard || r.Err() == nil
-	return r.Err()
+	if r.Err() != nil || o.heard {
+		return r.Err()
+	}
+	o.heard = true
+	return o.judgeAdoption()
 }
 
 // relayTicks is after how many ticks a site is sent what others should have sent it.

@@ -29,9 +29,8 @@ type partition struct {
 	reports []ledger.Report
 
 	// isNew says that its shard began without data, and has yet to get its first copy.
-	isNew bool
-	// isAccepted says that its adopted keys count as new writes: see conversion.go.
-	isAccepted bool
+	isNew    bool
+	adoption adoption
 	// writer gives out numbers above begun, in a span that begins after spanAfter.
 	writer           ledger.Writer
 	begun, spanAfter uint64
@@ -122,7 +121,9 @@ var partitionKeys = sync.OnceValue(func() (keys *[slot.Partitions][]byte) {
 const (
 	storedVersion, storedAheadVersion = 1, 2
 
-	storedNew, storedSpans, storedStart, storedAhead, storedAccepted = 1, 2, 4, 8, 16
+	storedNew, storedSpans, storedStart, storedAhead = 1, 2, 4, 8
+	// The adoption stands above those flags.
+	storedAdoptionShift = 4
 )
 
 // load reads a partition. Its writer is then the one that had yet to give out a dot, if there was one.
@@ -140,7 +141,7 @@ func (b *Book) load(p *partition) (found bool, err error) {
 		return true, r.Err()
 	}
 	flags := r.Byte()
-	p.isAccepted = flags&storedAccepted != 0
+	p.adoption = adoption(flags >> storedAdoptionShift)
 	if p.isNew = flags&storedNew != 0; flags&storedSpans != 0 {
 		p.seen = r.Vector(p.seen)
 		h.Settled, h.Floor = h.Settled.Intersection(p.seen), append(h.Floor[:0], h.Floor.Intersection(p.seen)...)
@@ -160,11 +161,8 @@ func (b *Book) store(p *partition) {
 	k := b.open(0, partitionKeys()[p.number], p)
 	stored := p.horizon.Floor.AppendWidened(p.horizon.Settled.AppendWidened(p.seen.AppendWidened(append(k.buffer[:0], storedVersion))))
 	flagsAt := len(stored)
-	if stored = append(stored, 0); p.isNew {
+	if stored = append(stored, byte(p.adoption)<<storedAdoptionShift); p.isNew {
 		stored[flagsAt] |= storedNew
-	}
-	if p.isAccepted {
-		stored[flagsAt] |= storedAccepted
 	}
 	if !p.seen.IsWide() {
 		stored = p.seen.Append(stored)

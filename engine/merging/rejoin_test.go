@@ -313,7 +313,7 @@ func TestConvertedServerKeepsElementsThatItHasNotSeen(t *testing.T) {
 func (s *site) acceptCopy() {
 	s.each(func(b *Book) {
 		for _, p := range b.mine {
-			p.isAccepted = true
+			p.adoption = accepted
 		}
 	})
 }

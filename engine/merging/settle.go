@@ -105,7 +105,9 @@ func (b *Book) hasAllOwnChanges(p *partition, peers []Peer) bool {
 
 // beginLifeZero also takes a dot that stands for the site's other lives, so that they leave all vectors.
 func (b *Book) beginLifeZero(p *partition) {
-	p.begin(ledger.WriterOf(b.site, 0), b.engine.NowMillis())
+	if p.begin(ledger.WriterOf(b.site, 0), b.engine.NowMillis()); p.adoption == delivered {
+		p.adoption = undecided // which takes no flag
+	}
 	if len(p.ahead) > 0 || slices.ContainsFunc(p.seen, func(s ledger.Span) bool { return s.Last.Site() == b.site && s.Last.Writer() != p.writer }) {
 		p.nextDot(b.engine.NowMillis())
 	}

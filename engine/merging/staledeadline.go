@@ -23,6 +23,13 @@ func (k *key) isPendingExpiry(p *ledger.Place, w ledger.Write) bool {
 	return k.isExpiryIn(p, w) && !k.partition.horizon.Stable.Has(w.Dot)
 }
 
+// hasPendingExpiry reports whether a member of the key has one.
+func (k *key) hasPendingExpiry() bool {
+	return k.partition != nil && k.ledgerEntry(membersTable).Exists() && k.hasPlace(func(p *ledger.Place) bool {
+		return slices.ContainsFunc(p.Writes, func(w ledger.Write) bool { return k.isPendingExpiry(p, w) })
+	})
+}
+
 // setDeadline records a write of the key's deadline, with step 1.
 func (k *key) setDeadline(n *note, e keyspace.Entry, w ledger.Write) {
 	p := &k.loadHead().Deadline

@@ -11,6 +11,7 @@ var livesOfEachType = []struct{ first, next, both, alone string }{
 	{"SET k 100", "INCRBY k 1", "101", "1"},
 	{"HSET k f a", "HSET k g b", "{f=a g=b}", "{g=b}"},
 	{"HINCRBY k f 5", "HINCRBY k f 2", "{f=7}", "{f=2}"},
+	{"HINCRBY k f 5", "HINCRBY k g 2", "{f=5 g=2}", "{g=2}"},
 	{"HSET k f 5", "HINCRBY k f 2", "{f=7}", "{f=2}"},
 	{"RPUSH k a", "RPUSH k b", "[a b]", "[b]"},
 	{"SADD k a", "SADD k b", "{a b}", "{b}"},
@@ -54,6 +55,12 @@ func TestWriteAfterAnOutdatedDeadlineKeepsTheLongerLife(t *testing.T) {
 	eachAbsence(t, "1 RPUSH k a; 1 PEXPIRE k 1000", "1 PERSIST k", "3 RPUSH k b; 3 LPOP k", "k = [a]")
 	eachAbsence(t, "1 PFADD k a b; 1 PEXPIRE k 1000", "1 PERSIST k", "3 PFADD k c", "sync; 1 PFCOUNT k → 3; 3 PFCOUNT k → 3")
 	eachAbsence(t, "1 BF.ADD k a; 1 PEXPIRE k 1000", "1 PERSIST k", "3 BF.ADD k b", "sync; 1 BF.MEXISTS k a b → [t t]; 3 BF.MEXISTS k a b → [t t]")
+	eachAbsence(t, "1 HSET k f a g b; 1 HPEXPIRE k 1000 FIELDS 1 f", "1 HPERSIST k FIELDS 1 f", "expire 3; 3 HDEL k g", "k = {f=a}")
+	eachAbsence(t, "1 HSET k f a; 1 HPEXPIRE k 1000 FIELDS 1 f", "1 HPERSIST k FIELDS 1 f", "expire 3; 3 HSET k g b; 3 HDEL k g", "k = {f=a}")
+	for _, item := range []string{"a", "b"} {
+		eachAbsence(t, "1 CMS.INITBYDIM k 99 2; 1 CMS.INCRBY k a 100; 1 PEXPIRE k 1000", "1 PERSIST k", "3 CMS.INITBYDIM k 99 2; 3 CMS.INCRBY k "+item+" 1",
+			strings.ReplaceAll("sync; 1 CMS.QUERY k a b → N; 3 CMS.QUERY k a b → N", "N", map[string]string{"a": "[101 0]", "b": "[100 1]"}[item]))
+	}
 	eachAbsence(t, "1 HINCRBY k f 100; 1 HSET k g a; 1 HPEXPIRE k 1000 FIELDS 1 f", "1 HPERSIST k FIELDS 1 f", "3 HINCRBY k f 1", "k = {f=101 g=a}")
 	eachAbsence(t, "1 HINCRBY k f 100; 1 HPEXPIRE k 1000 FIELDS 1 f", "1 HPEXPIREAT k 1800000090000 FIELDS 1 f",
 		"3 HINCRBY k f 1; 3 HPEXPIREAT k 1800000090000 FIELDS 1 f", "k = {f=101@[1800000090000]}")

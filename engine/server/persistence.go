@@ -224,6 +224,10 @@ func shutdown(s *engine.Session, c *engine.Command, args [][]byte) bool {
 				e.Unpause()
 				return errShutdown
 			}
+		} else if o.save && e.Cluster() == nil && e.Shards.Scribed() { // a site goes on merging until its links have ended
+			e.SaveAtEnd()
+			e.RequestShutdown()
+			return nil
 		}
 		e.SaveDecided.Store(true)
 		e.RequestShutdown()

@@ -164,8 +164,31 @@ func TestStandbyThatStartsOnAnOldCopyRewindsNoOtherSite(t *testing.T) {
 	systemtest.Succeeds(t, "restore", backup, standby.dir, "--force")
 	withPeers(standby, a, added)
 	standby.await("site_accept_copy", "DEL", "none")
+	standby.kill()
+	a.kill()
+	withPeers(standby, a, added)
+	standby.await("site_accept_copy", "DEL", "none")
 	withPeers(added, standby)
 	added.await("may be outdated", "CRDT.STATUS")
+	withPeers(a, standby)
+	a.await("may be outdated", "CRDT.STATUS")
 	testkit.Expect(t, a, "(integer) 0", "DBSIZE")
 	testkit.Expect(t, added, "(integer) 0", "DBSIZE")
+}
+
+func TestPeerThatWasTriedOutStopsNoConversion(t *testing.T) {
+	all := newSites(t, 2)
+	production, tried := all[0], all[1]
+	tried.start("--site-peers", "")
+	tried.do("SET ping 1", "DEL ping")
+	settled(tried)
+	tried.server.Stop()
+	production.startWith([]string{"--data-dir", production.dir})
+	production.fill("key:", 10_000)
+	production.server.Stop()
+	production.start()
+	tried.start()
+	agree(all...)
+	production.do("SET later 1")
+	tried.await("(integer) 10001", "DBSIZE")
 }
