@@ -69,7 +69,7 @@ func (s *site) expectShare(when string, percent int64, otherNodes ...*site) {
 	}
 }
 
-// A cut takes site 1 away from site 2, the cache, and returns what mends it. Site 2 never leaves site 1 behind.
+// A cut takes site 1 away from site 2, the cache, and returns what mends it. Site 2 has room for its tombstones.
 type cut func(away *site, c *cache) (mend func())
 
 func paused(_ *site, c *cache) func() {
@@ -235,7 +235,7 @@ func TestCachesLeaveASilentSiteBehind(t *testing.T) {
 		c.write("SET K V", cacheKeys/5)
 		c.expectShare("during the cut", 60)
 	}
-	away.do("CRDT.RESUME 1", "CRDT.RESUME 2")
+	away.do("GET n", "CRDT.RESUME 1", "CRDT.RESUME 2") // or it is older than all that arrives, and may be evicted for that
 	c.await(`"5"`, "GET", "n")
 	agree(all...)
 	c.expectShare("after the cut", 50)
