@@ -17,7 +17,8 @@ import (
 //
 //  1. They are sent only once each peer that can be reached has reported, and this site has the changes of those that began before it.
 //     A peer without data would take anything, and pass it on.
-//  2. They yield to each write and removal that a peer has made without them, and to an earlier conversion.
+//  2. Until all peers have them, they yield to each write that a peer has made without them, and to an earlier conversion. They also yield to
+//     the removals of a site that was converted earlier, since only that may have had them.
 //  3. A peer that began before, and has collected tombstones, cannot tell what it has removed. Then they are sent to nobody. The same
 //     holds if a peer has other changes of this site_id. But the keys are no copy of a peer that has never had anything in most of
 //     their partitions, and once a peer has them, a refusal would protect nobody.
@@ -85,23 +86,31 @@ func (k *key) yieldAdopted(member []byte, mine, theirs *ledger.Place, x *meeting
 	at := slices.IndexFunc(mine.Writes, func(w ledger.Write) bool {
 		return k.isAdopted(w.Dot) && (!x.Theirs.Has(w.Dot) || slices.ContainsFunc(theirs.Writes, func(other ledger.Write) bool { return other.Dot == w.Dot }))
 	})
-	if at < 0 || k.partition.adoption == accepted || member != nil && !isRoot(member) && kindOf(member).Type().Level >= documentLevel {
+	if at < 0 || member != nil && !isRoot(member) && kindOf(member).Type().Level >= documentLevel {
+		return
+	}
+	if _, isUnconfirmed := k.adoptionIn(k.partition); !isUnconfirmed {
 		return
 	}
 	adopted := mine.Writes[at]
+	mayHaveHad := slices.ContainsFunc(x.Theirs, func(s ledger.Span) bool {
+		return s.Last.Writer().Life() == ledger.AdoptingLife && s.Last.Site() != k.site && adopted.Dot.Later(s.Last)
+	})
 	wins := func(w ledger.Write) bool {
 		switch {
 		case x.Mine.Has(w.Dot) || isExpiry(w) || w.State == ledger.Expired:
 			return false
+		case w.State == ledger.Gone:
+			return mayHaveHad
 		case w.Dot.Writer().Life() == ledger.AdoptingLife:
 			if isEqual := w.Deadline == adopted.Deadline && bytes.Equal(w.Value, adopted.Value); w.Dot.Later(adopted.Dot) || isEqual && !isRoot(member) {
 				return false
 			}
 		}
 		unites := member == nil && hyperloglog.IsSketch(w.Value) || member != nil && kindOf(member).Approximate
-		return w.State == ledger.Gone || !unites
+		return !unites
 	}
-	isCleared := member != nil && k.headLoaded && !x.Mine.HasAll(k.head.Clears) && !ledger.Any(k.head.Deadline.Writes, ledger.Expired)
+	isCleared := mayHaveHad && member != nil && k.headLoaded && !x.Mine.HasAll(k.head.Clears) && !ledger.Any(k.head.Deadline.Writes, ledger.Expired)
 	switch {
 	case !isCleared && !slices.ContainsFunc(theirs.Writes, wins):
 	case mine == &k.head.Text || member != nil && kindOf(member).Counter: // a removal would win over a HyperLogLog, or another adopted document

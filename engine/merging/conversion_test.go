@@ -62,3 +62,19 @@ func TestOfTwoConversionsTheEarlierStays(t *testing.T) {
 	w.tells("k = 150; {k}h = {f=new g=a}")
 	w.finish()
 }
+
+func TestEmptySiteRemovesNoAdoptedValueThatItHasNotSeen(t *testing.T) {
+	for _, c := range [][3]string{{"RPUSH k a", "RPUSH k b, LPOP k", "[a]"}, {"SET k a", "SET k b, DEL k", "a"}, {"HSET k f a", "HSET k f b, HDEL k f", "{f=a}"}} {
+		for _, isEarlier := range []bool{false, true} {
+			w := newWorld(t, 1, 2, "k")
+			if isEarlier {
+				w.tells(at("2", c[1]) + "; wait 1")
+			}
+			if w.sites[0].convert(c[0]); !isEarlier {
+				w.tells(at("2", c[1]))
+			}
+			w.tells("k = " + c[2])
+			w.finish()
+		}
+	}
+}

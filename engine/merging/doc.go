@@ -36,8 +36,8 @@
 //
 // Nothing of a link is stored: a new link, or one whose roll is over its bound, searches the ledger for what the other site has not seen
 // (unlisted.go, search.go). A site that lacks collected tombstones, as a new site does, is sent whole partitions (takewhole.go, rejoin.go).
-// A large load travels in ranges of keys and members (steps.go, pieces.go). settled.go has the rule for
-// values whose dots an earlier release has dropped. With a storage backend, each end prefetches
+// A large load travels in ranges of keys and members (steps.go, pieces.go). conversion.go has the rules for the keys that a server had
+// before it was a site, and settled.go for values whose dots an earlier release has dropped. With a storage backend, each end prefetches
 // the values that a frame needs (fetch.go, paged.go). Under max_memory, rolls are bounded (linkmemory.go), and whole partitions
 // are searched in waves (waves.go). A value that the backend cannot read is fetched from a peer (unreadable.go).
 // A site whose disk or memory is full takes only changes that add nothing (full.go).
@@ -58,5 +58,6 @@
 //
 // Expiry is a change too, so a wrong expiry would be replicated, and all sites would agree on it. A merge therefore
 // lifts a deadline that meets a write dated at or after the deadline (expiry.go). A separate oracle checks which writes
-// a deadline may remove (expiryoracle_test.go). An expiry that comes early by the receiver's clock is undone (skew.go).
+// a deadline may remove (expiryoracle_test.go). An expiry that comes early by the receiver's clock is undone (skew.go),
+// and so is one by a deadline that another site has replaced (staledeadline.go).
 package merging
